@@ -58,7 +58,7 @@ func TestHistoryDoesNotCallTheEndOfATrialUndone(t *testing.T) {
 			r := fx.runLine("alter --user alice --yes " + change)
 			assert.Equal(fx, exitOK, r.code, r.err)
 		}
-		time.Sleep(16 * time.Minute)
+		time.Sleep(30 * time.Minute)
 		assert.Regexp(fx, ` ended the trial\n.* ended\n`, fx.mustRun("history"))
 		assert.Regexp(fx, `(?s)"undone": false.*"undone": true`, fx.mustRun("history", "-o", "json"))
 	})

@@ -1,9 +1,10 @@
 package sensitive
 
 import (
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/kcfg-go/kcfg/internal/lazyregexp"
 )
 
 // hasAssignment reports whether text assigns a value to a name that suggests a secret, as in a JAAS
@@ -58,12 +59,12 @@ func endsWithSensitiveKey(text, value string, isBareColon bool) bool {
 
 var (
 	// An empty value is a pair of quotes, or unquoted closers up to the end. The ";a=b" of password=;a=b can be a password.
-	emptyValue  = regexp.MustCompile(`^[\s=:>]+(?:(?:""|''|\\"\\")\s*[,;&)\]}]|[,;&)\]}\s"'\\]*$)`)
-	quotedValue = regexp.MustCompile(`^[\s=:>]+(?:"[^"]+"|'[^']+')`)
+	emptyValue  = lazyregexp.New(`^[\s=:>]+(?:(?:""|''|\\"\\")\s*[,;&)\]}]|[,;&)\]}\s"'\\]*$)`)
+	quotedValue = lazyregexp.New(`^[\s=:>]+(?:"[^"]+"|'[^']+')`)
 	// quantityValue matches a harmless value for a plural name, as in tokens=3.
-	quantityValue = regexp.MustCompile(`^(?:[0-9]{1,7}|true|false|\[\])(?:[\s,;&"'}]|$)`)
+	quantityValue = lazyregexp.New(`^(?:[0-9]{1,7}|true|false|\[\])(?:[\s,;&"'}]|$)`)
 	// spacedKey matches the end of a name such as "Access Key" in a connection string.
-	spacedKey = regexp.MustCompile(`(\w)[ \t](?i:key)\b`)
+	spacedKey = lazyregexp.New(`(\w)[ \t](?i:key)\b`)
 )
 
 const (
@@ -76,10 +77,10 @@ const (
 
 var (
 	// plainConnectionString matches a URL without a login, or a list of settings, that has only plain settings.
-	plainConnectionString = regexp.MustCompile(`^(?:[\w:+]+://` + hostAndPort + `(?:,` + hostAndPort + `)*(?:/[\w./-]*)?[?;])?` +
+	plainConnectionString = lazyregexp.New(`^(?:[\w:+]+://` + hostAndPort + `(?:,` + hostAndPort + `)*(?:/[\w./-]*)?[?;])?` +
 		`(?:` + plainSetting + `(?:[?& ]|;(?: ?[A-Z][a-z]+ )* ?|$))+$`)
 	// tlsSetting matches the TLS modes of PostgreSQL, MySQL and MariaDB, and the path of a certificate.
-	tlsSetting = regexp.MustCompile(`(?i)\bssl(?:[_-]?(?:mode|verify)=(?:true|false|disabled?|allow|prefer(?:red)?|required?|verify[_-]?(?:ca|full|identity))|` +
+	tlsSetting = lazyregexp.New(`(?i)\bssl(?:[_-]?(?:mode|verify)=(?:true|false|disabled?|allow|prefer(?:red)?|required?|verify[_-]?(?:ca|full|identity))|` +
 		`[_-]?(?:ca|cert|rootcert)=(?:system|[\w./-]+\.(?:pem|crt)))([&; ]|$)`)
 )
 
@@ -110,9 +111,9 @@ func endsWithSecretName(text string) bool {
 }
 
 var (
-	leadingNumber = regexp.MustCompile(`^:[0-9]+(?:[\s[:punct:]]|$)`)
+	leadingNumber = lazyregexp.New(`^:[0-9]+(?:[\s[:punct:]]|$)`)
 	// leadingPort matches a number that ends as a port or a version does, unlike the 51 of Password:51?abc.
-	leadingPort  = regexp.MustCompile(`^:(?:` + strings.Join([]string{lastNumber, portInText, portInURL, weightInList, versionOrTag, buildOrRange}, "|") + `)`)
+	leadingPort  = lazyregexp.New(`^:(?:` + strings.Join([]string{lastNumber, portInText, portInURL, weightInList, versionOrTag, buildOrRange}, "|") + `)`)
 	lastNumber   = `[0-9]{1,5}["'\\)\]}>.,;]*(?:\s|$|",")`                                      // [auth:3] and ["auth:3","orders:5"]
 	portInText   = `[0-9]{2,5}[,;:"'\\)\]}]`                                                    // tcp(token:3306)/orders
 	portInURL    = `[0-9]{2,5}(?:/|[?&][\w.-]+=)`                                               // token:9092/a and token:9092?a=b

@@ -1,23 +1,24 @@
 package sensitive
 
 import (
-	"regexp"
 	"strings"
+
+	"github.com/kcfg-go/kcfg/internal/lazyregexp"
 )
 
 var (
 	// leadingBearer matches a Bearer value, alone or as an element of a list.
-	leadingBearer = regexp.MustCompile(`(?i)(?:^|[,;\r\n])\PL*bearer[\s\pZ\pC]+[^,;]*[\pL\pN]`)
+	leadingBearer = lazyregexp.New(`(?i)(?:^|[,;\r\n])\PL*bearer[\s\pZ\pC]+[^,;]*[\pL\pN]`)
 	// leadingScheme matches the other schemes there, unless an ordinary word follows, as in "Digest Mailer".
-	leadingScheme = regexp.MustCompile(`(?:^|[,;\r\n])\PL*(?i:basic|digest|negotiate)[\s\pZ\pC][^,;\pL\pN]*` +
+	leadingScheme = lazyregexp.New(`(?:^|[,;\r\n])\PL*(?i:basic|digest|negotiate)[\s\pZ\pC][^,;\pL\pN]*` +
 		`[\pL\pN](?:[a-z]{0,2}(?:[\s,;]|$)|[a-z]{15}|[a-z]*[^\s,;a-z])`)
 	// bearerToken matches a Bearer value anywhere, if it is as long as a token. It leaves out words such as torchbearer.
-	bearerToken = regexp.MustCompile(`(?:Bearer|(?:^|[^A-Za-z])(?i:bearer))\s+[\w.~+/-]{16}`)
+	bearerToken = lazyregexp.New(`(?:Bearer|(?:^|[^A-Za-z])(?i:bearer))\s+[\w.~+/-]{16}`)
 
-	headerName   = regexp.MustCompile(`(?i)authorization`)
-	headerScheme = regexp.MustCompile(`(?i)\b(?:bearer|basic|token|api[-_]?key)\s+`)
+	headerName   = lazyregexp.New(`(?i)authorization`)
+	headerScheme = lazyregexp.New(`(?i)\b(?:bearer|basic|token|api[-_]?key)\s+`)
 	// ordinaryWord matches a word of 4 to 15 letters that ends where a field or a sentence can.
-	ordinaryWord = regexp.MustCompile(`^\pL[a-z]{3,14}\.?(?:[\s,;"'\\)\]}]|$)`)
+	ordinaryWord = lazyregexp.New(`^\pL[a-z]{3,14}\.?(?:[\s,;"'\\)\]}]|$)`)
 )
 
 // hasAuthorization reports whether text contains the value of an Authorization header.
@@ -46,11 +47,11 @@ func hasSchemeAfterHeaderName(text string) bool {
 
 var (
 	// labeledSecret matches "Token x", "ApiKey x" and similar, unless x is an ordinary word, as in "Token bucket".
-	labeledSecret = regexp.MustCompile(`(?:^|[,;\r\n])\PL*(?i:token|(?:api|shared)[-_ ]?key|password|secret)[\s\pZ\pC]+` +
+	labeledSecret = lazyregexp.New(`(?:^|[,;\r\n])\PL*(?i:token|(?:api|shared)[-_ ]?key|password|secret)[\s\pZ\pC]+` +
 		`[^\s,;\pL\pN-]*[\pL\pN](?:[^\s,;]{0,2}|[^\s,;]{15,}|[^\s,;]*[^\s,;a-z][^\s,;]*)\s*(?:[,;\r\n]|$)`)
 	// labeledSecretWithHyphen matches the same if x starts with a hyphen, as base64 can. Its capitals distinguish x
 	// from an option.
-	labeledSecretWithHyphen = regexp.MustCompile(
+	labeledSecretWithHyphen = lazyregexp.New(
 		`(?:^|[,;\r\n])\PL*(?i:token|(?:api|shared)[-_ ]?key|password|secret)\s+[^\s\pL\pN]*-[^\s,;=]+[A-Z]`)
 )
 

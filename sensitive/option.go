@@ -2,23 +2,24 @@ package sensitive
 
 import (
 	"cmp"
-	"regexp"
 	"strings"
+
+	"github.com/kcfg-go/kcfg/internal/lazyregexp"
 )
 
 var (
 	// userOptionWithPassword matches curl -u alice:wonder, but not docker run -u 1000:1000.
-	userOptionWithPassword = regexp.MustCompile(
+	userOptionWithPassword = lazyregexp.New(
 		`(?:^|[\s"',;[])(?:-u|--(?:proxy-)?user)[\s"',=]+[^\s:]*[^\s:0-9][^\s:]*:/?[^\s/]`)
 	// userAndPasswordOptions matches mongosh -u alice -p wonder, but not docker run -u app -p 8080:80.
-	userAndPasswordOptions = regexp.MustCompile(`(?:^|[\s,;])-[uU][\s=]+\S+\s(?:.*\s)?-[pP][\s=]+[0-9.:]*[^\s0-9.:/-]`)
+	userAndPasswordOptions = lazyregexp.New(`(?:^|[\s,;])-[uU][\s=]+\S+\s(?:.*\s)?-[pP][\s=]+[0-9.:]*[^\s0-9.:/-]`)
 	// listedUserAndPasswordOptions matches the same as a list, in which a comma, quote or bracket can follow a port:
 	// ["-u","alice","-p","wonder"].
-	listedUserAndPasswordOptions = regexp.MustCompile(
+	listedUserAndPasswordOptions = lazyregexp.New(
 		`(?s)(?:^|[\s"',;[])-[uU][\s"',=].+[\s"',]-[pP][\s"',=]+(?:[0-9.:\]}][0-9.:\]}=-]*)?[^\s"',=0-9.:\]}/-]`)
 	// commandOption matches a command-line option and the first character of its value, as in
 	// "--password x". A value that starts with a hyphen is the next option, unless it is quoted.
-	commandOption = regexp.MustCompile(`((?:^|[\s"',;[])--?[A-Za-z][\w.-]*)(?:[\s"',]+([^\s"',-])|\s+(["'][,"']*-))`)
+	commandOption = lazyregexp.New(`((?:^|[\s"',;[])--?[A-Za-z][\w.-]*)(?:[\s"',]+([^\s"',-])|\s+(["'][,"']*-))`)
 )
 
 // hasLoginOptions reports whether text contains a password after the command-line option for a user.

@@ -2,8 +2,9 @@ package sensitive
 
 import (
 	"encoding/base64"
-	"regexp"
 	"strings"
+
+	"github.com/kcfg-go/kcfg/internal/lazyregexp"
 )
 
 const (
@@ -110,7 +111,7 @@ func leadingRun(text, alphabet string) string {
 }
 
 // jsonStart matches the opening brace and the first field name of a JSON object.
-var jsonStart = regexp.MustCompile(`^\{"[ -~]+"\s*:`)
+var jsonStart = lazyregexp.New(`^\{"[ -~]+"\s*:`)
 
 // startsWithEncodedJSON reports whether text starts with a base64-encoded JSON object. It decodes the
 // text, because ordinary names such as surveyJobConsumer also contain eyJ.
@@ -126,14 +127,14 @@ func startsWithEncodedJSON(text string) bool {
 
 var (
 	// instanceSuffix matches the UUID or pod suffix that is appended to the name of an application.
-	instanceSuffix = regexp.MustCompile(`-[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|-[0-9a-f]{8,10}-[0-9a-z]{5}\b`)
+	instanceSuffix = lazyregexp.New(`-[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|-[0-9a-f]{8,10}-[0-9a-z]{5}\b`)
 	// upperCaseName matches an uppercase name that is too long to be an AWS ID.
-	upperCaseName = regexp.MustCompile(`^[A-Z_-]{18,}[0-9]{0,2}$`)
+	upperCaseName = lazyregexp.New(`^[A-Z_-]{18,}[0-9]{0,2}$`)
 	// wordSequence matches words in camel, snake or kebab case, which may end in a short number.
-	wordSequence    = regexp.MustCompile(`^(?:(?:[a-z]{2,})?(?:[A-Z][a-z]{2,})*(?:[vV]?[0-9]{1,4})?(?:[-_]|$))+$`)
-	longWord        = regexp.MustCompile(`[a-z]{5}`)
-	unpronounceable = regexp.MustCompile(`[b-df-hj-np-tv-xz]{6}|[aeiou]{5}|q[a-tv-z][a-z]|j[b-df-hj-np-rtv-z]|[b-df-hj-np-tv-z]x[a-z]`)
-	vowel           = regexp.MustCompile(`(?i)[aeiouy]`)
+	wordSequence    = lazyregexp.New(`^(?:(?:[a-z]{2,})?(?:[A-Z][a-z]{2,})*(?:[vV]?[0-9]{1,4})?(?:[-_]|$))+$`)
+	longWord        = lazyregexp.New(`[a-z]{5}`)
+	unpronounceable = lazyregexp.New(`[b-df-hj-np-tv-xz]{6}|[aeiou]{5}|q[a-tv-z][a-z]|j[b-df-hj-np-rtv-z]|[b-df-hj-np-tv-z]x[a-z]`)
+	vowel           = lazyregexp.New(`(?i)[aeiouy]`)
 )
 
 // isReadable reports whether the text after a token prefix consists of words rather than random
@@ -155,11 +156,11 @@ func isAlnum(c byte) bool { return c >= '0' && c <= '9' || c|0x20 >= 'a' && c|0x
 
 var (
 	// pemHeader matches the first line of a PEM block.
-	pemHeader = regexp.MustCompile(`----[- \t]*(?i:begin)`)
+	pemHeader = lazyregexp.New(`----[- \t]*(?i:begin)`)
 	// azureClientSecret matches a client secret, whose marker is not at its start.
-	azureClientSecret = regexp.MustCompile(`[0-9]Q~[\w.~-]{30}`)
+	azureClientSecret = lazyregexp.New(`[0-9]Q~[\w.~-]{30}`)
 	// base64Key matches a base64-encoded key of 32 or 64 bytes, as Azure uses.
-	base64Key = regexp.MustCompile(`(?:^|[^\w+/-])(?:[\w+/-]{43}|[\w+/-]{86}=)=(?:[^\w=]|$)`)
+	base64Key = lazyregexp.New(`(?:^|[^\w+/-])(?:[\w+/-]{43}|[\w+/-]{86}=)=(?:[^\w=]|$)`)
 )
 
 // hasKeyMaterial reports whether text contains a key or certificate that no prefix in tokenFormats identifies.

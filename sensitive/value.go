@@ -1,11 +1,12 @@
 package sensitive
 
 import (
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/kcfg-go/kcfg/internal/lazyregexp"
 )
 
 // textKind selects the rules for a string. Each kind is withheld in fewer cases than the one before it.
@@ -96,12 +97,12 @@ func isSimpleName(text string) bool {
 	return true
 }
 
-func matchesAny(text string, patterns ...*regexp.Regexp) bool {
-	return slices.ContainsFunc(patterns, func(pattern *regexp.Regexp) bool { return pattern.MatchString(text) })
+func matchesAny(text string, patterns ...*lazyregexp.Regexp) bool {
+	return slices.ContainsFunc(patterns, func(pattern *lazyregexp.Regexp) bool { return pattern.MatchString(text) })
 }
 
 // escapeSequence matches a percent escape in a URL, or a JSON escape of a character up to U+00FF.
-var escapeSequence = regexp.MustCompile(`%[0-9A-Fa-f]{2}|\\u00[0-9A-Fa-f]{2}`)
+var escapeSequence = lazyregexp.New(`%[0-9A-Fa-f]{2}|\\u00[0-9A-Fa-f]{2}`)
 
 // maxDecodings limits how many layers of escapes are decoded. A URL nested in another URL has two layers.
 const maxDecodings = 3
@@ -129,7 +130,7 @@ func decodings(text string) []string {
 }
 
 // escapedSpace matches an escaped line break or tab. Each further layer of quoting adds backslashes.
-var escapedSpace = regexp.MustCompile(`\\+[nrt]`)
+var escapedSpace = lazyregexp.New(`\\+[nrt]`)
 
 // decodeSpaces decodes every escapedSpace.
 func decodeSpaces(text string) string {

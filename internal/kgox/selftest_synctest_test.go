@@ -62,16 +62,18 @@ func addTLS(cl *kgo.Client, conn net.Conn) net.Conn {
 
 // kgoThatIgnores imitates a kgo that uses the value that a field had before the hooks ran.
 func kgoThatIgnores[T any](f Field[T], when func(*kgo.Client) bool) newClientFunc {
-	var original T
-	save := onNewClient(func(cl *kgo.Client) {
-		f.Wrap(cl, func(value T) T { original = value; return value })
-	})
-	restore := onNewClient(func(cl *kgo.Client) {
-		if when(cl) {
-			f.Wrap(cl, func(T) T { return original })
-		}
-	})
-	return kgoWith([]kgo.Opt{kgo.WithHooks(save)}, []kgo.Opt{kgo.WithHooks(restore)})
+	return func(opts ...kgo.Opt) (*kgo.Client, error) {
+		var original T
+		save := onNewClient(func(cl *kgo.Client) {
+			f.Wrap(cl, func(value T) T { original = value; return value })
+		})
+		restore := onNewClient(func(cl *kgo.Client) {
+			if when(cl) {
+				f.Wrap(cl, func(T) T { return original })
+			}
+		})
+		return kgoWith([]kgo.Opt{kgo.WithHooks(save)}, []kgo.Opt{kgo.WithHooks(restore)})(opts...)
+	}
 }
 
 func always(*kgo.Client) bool     { return true }

@@ -93,7 +93,7 @@ func BenchmarkClient(b *testing.B) {
 }
 
 func quartiles(v []float64) string {
-	slices.Sort(v)
+	v = slices.Sorted(slices.Values(v))
 	at := func(q int) float64 { return v[(len(v)-1)*q/4] }
 	return fmt.Sprintf("%.2f [%.2f %.2f]", at(2), at(1), at(3))
 }

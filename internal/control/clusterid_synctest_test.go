@@ -232,7 +232,7 @@ func TestAnOperatorMovesOnlyIfAllAnsweringSeedsAgree(t *testing.T) {
 				"other":     c.toOther,
 				"anonymous": c.toOwn,
 				"slow":      {addr: c.toOwn.addr, delay: 8 * time.Second},
-				"dead":      {err: syscall.ECONNREFUSED},
+				"dead":      {err: &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}},
 				"silent":    {err: syscall.ETIMEDOUT, delay: 10 * time.Second},
 				"rejecting": {err: kerr.SaslAuthenticationFailed},
 			}

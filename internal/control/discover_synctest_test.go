@@ -51,7 +51,7 @@ func TestDiscoverLimitsItsAttemptsToAuthenticate(t *testing.T) {
 			var dials atomic.Int32
 			s := newSession(c.Cluster, control.Config{Dial: func(ctx context.Context, network, host string) (net.Conn, error) {
 				if tt.unreachable(dials.Add(1)) {
-					return nil, syscall.ECONNREFUSED
+					return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
 				}
 				return c.Dial(ctx, network, host)
 			}}, wrongPassword)

@@ -51,7 +51,7 @@ func TestAClientWhoseProcessIsGoneBecomesSilentAndLeavesTheList(t *testing.T) {
 	var gone atomic.Bool
 	cl := c.newClient(c.opts(kgo.ClientID("app"), kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
 		if gone.Load() {
-			return nil, syscall.ECONNREFUSED
+			return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
 		}
 		return new(net.Dialer).DialContext(ctx, network, host)
 	})))

@@ -5,7 +5,6 @@ import (
 	"context"
 	"net"
 	"sync/atomic"
-	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -59,7 +58,7 @@ func (c *Cluster) Setup(s admin.Setup) *Cluster {
 func (c *Cluster) Dial(ctx context.Context, network, host string) (net.Conn, error) {
 	c.Conns.Add(1)
 	if c.Unreachable.Load() {
-		return nil, syscall.ECONNREFUSED
+		return nil, memnet.RefusedError()
 	}
 	return c.Net.DialContext(ctx, network, host)
 }

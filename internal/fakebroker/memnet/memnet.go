@@ -94,7 +94,7 @@ func (n *Network) DialContext(ctx context.Context, _, address string) (net.Conn,
 	refused := l == nil || n.refused[address]
 	n.mu.Unlock()
 	if refused {
-		return nil, syscallError("connect", syscall.ECONNREFUSED)
+		return nil, RefusedError()
 	}
 	clientEnd, serverEnd := n.pipe(string(l.address))
 	var err error
@@ -102,7 +102,7 @@ func (n *Network) DialContext(ctx context.Context, _, address string) (net.Conn,
 	case l.accept <- serverEnd:
 		return clientEnd, nil
 	case <-l.closed:
-		err = syscallError("connect", syscall.ECONNREFUSED)
+		err = RefusedError()
 	case <-ctx.Done():
 		err = &net.OpError{Op: "dial", Net: "tcp", Err: ctx.Err()}
 	}
@@ -110,6 +110,10 @@ func (n *Network) DialContext(ctx context.Context, _, address string) (net.Conn,
 	_ = serverEnd.Close()
 	return nil, err
 }
+
+// RefusedError returns the error of a dial to a closed port. A test's dialer must not return a plain ECONNREFUSED, which kgo
+// takes for a wrong configuration instead of an outage.
+func RefusedError() error { return syscallError("connect", syscall.ECONNREFUSED) }
 
 // Pipe returns both ends of a connection that has no address.
 func (n *Network) Pipe() (clientEnd, serverEnd net.Conn) { return n.pipe("") }

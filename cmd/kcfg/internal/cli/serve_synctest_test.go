@@ -511,7 +511,7 @@ func (f *liveFleet) startClient(version, user, clientID string, opts ...kgo.Opt)
 	ctx, kill := context.WithCancel(f.Context())
 	dial := func(dialCtx context.Context, network, host string) (net.Conn, error) {
 		if f.frozen.Load() || ctx.Err() != nil {
-			return nil, syscall.ECONNREFUSED
+			return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
 		}
 		return f.network.DialContext(dialCtx, network, host)
 	}

@@ -108,7 +108,7 @@ func TestAnOverrideIsLoggedWithTheValuesBeforeAndAfter(t *testing.T) {
 		time.Sleep(10 * minute)
 		cl.Close()
 		synctest.Wait()
-		assert.Equal(t, 1, strings.Count(log.String(), "kcfg: override applied; key: session.timeout.ms, value: 20000, set for: client-id, in force: 20000, own: 45000"), log.String())
+		assert.Equal(t, 1, strings.Count(log.String(), "kcfg: override applied; key: session.timeout.ms, value: 20000, set_for: client-id, in_force: 20000, own: 45000"), log.String())
 		assert.Equal(t, map[int32]bool{20000: true}, seenSessionTimeouts, "from the first join on")
 	})
 }

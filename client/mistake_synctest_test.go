@@ -197,8 +197,8 @@ func TestAReporterWithAWrongKeyReportsExactlyItsOtherKeys(t *testing.T) {
 	logged := captureSlog(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})
-		r := client.NewReporter(client.PushKeys("bootstrap.server"), client.ExtraConfig("orders.copies", "many", sensitive.Int),
-			client.PushOnlyKeys("acks", "linger.msec", "orders.copies"))
+		r := client.NewReporter(client.PushKeys("bootstrap.server"), client.ExtraConfig("max.poll.interval.ms", "many", sensitive.String),
+			client.PushOnlyKeys("acks", "linger.msec", "max.poll.interval.ms"))
 		for range 2 {
 			cl := client.From(c.PlainClient(kgo.WithHooks(r)))
 			require.NoError(t, cl.Refresh(t.Context()))

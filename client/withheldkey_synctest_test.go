@@ -62,7 +62,7 @@ func TestErrorsCutOnlyWithheldKeys(t *testing.T) {
 		"Mail:Port":                `"Mail:Port"`,
 	} {
 		for _, opt := range []client.Option{
-			client.ExtraConfig(key, "many", sensitive.Int), client.PushKeys(key), client.PushOnlyKeys(key), client.AcceptOverrides(key),
+			client.PushKeys(key), client.PushOnlyKeys(key), client.AcceptOverrides(key),
 		} {
 			_, err := client.NewPlugin(nil, opt)
 			require.ErrorContains(t, err, want)

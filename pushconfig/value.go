@@ -20,7 +20,7 @@ func CheckValue(t sensitive.Type, value string) error {
 	case sensitive.Boolean:
 		ok = strings.EqualFold(value, "true") || strings.EqualFold(value, "false")
 	case sensitive.Short, sensitive.Int, sensitive.Long:
-		bits := map[sensitive.Type]int{sensitive.Short: 16, sensitive.Int: 32, sensitive.Long: 64}
+		bits := [...]int{sensitive.Short: 16, sensitive.Int: 32, sensitive.Long: 64}
 		_, err := strconv.ParseInt(value, 10, bits[t])
 		ok = err == nil
 	case sensitive.Double:

@@ -10,3 +10,7 @@ import (
 func TestClusterWorksInVirtualTime(t *testing.T) { synctest.Test(t, checkReportAndOverride) }
 
 func TestConcurrentCallsDoNotStopVirtualTime(t *testing.T) { synctest.Test(t, useConcurrently) }
+
+func TestAnOverrideIsAppliedWhenProduceSyncReturnsInVirtualTime(t *testing.T) {
+	synctest.Test(t, checkAppliedAfterProduceSync)
+}

@@ -31,7 +31,17 @@ func (c timeoutContext) Err() error {
 
 // Value implements context.Context. context.Cause and derived contexts would otherwise find the parent through Value,
 // and take its error instead of calling Err.
-func (c timeoutContext) Value(key any) any { return context.WithoutCancel(c.Context).Value(key) }
+func (c timeoutContext) Value(key any) any {
+	if key == (kcfgCallKey{}) {
+		return true
+	}
+	return context.WithoutCancel(c.Context).Value(key)
+}
+
+type kcfgCallKey struct{}
+
+// IsKcfgCall reports whether ctx derives from [CancelAsTimeout]. It lets a test's dialer recognize kcfg's own connections.
+func IsKcfgCall(ctx context.Context) bool { return ctx.Value(kcfgCallKey{}) != nil }
 
 // AfterFunc lets package context cancel a derived context without a goroutine that waits.
 func (c timeoutContext) AfterFunc(f func()) (stop func() bool) {

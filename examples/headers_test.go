@@ -38,6 +38,7 @@ var expectedOutput = map[string][]string{
 	"producer":     {`pushed[^\n]*orders-api.*acks: applied, effective value all`},
 	"quickstart":   {`TIMED_OUT.*TIMED_OUT.*withheld orders.db.password.*ms=45000.*Produce acks=1.*Produce acks=all.*OK\n$`},
 	"sensitive":    {`orders.db.password is withheld.*orders.release may leave the process`},
+	"service":      {`"msg":"kcfg: override applied","key":"fetch.max.wait.ms","value":"1000"`},
 	"tuning":       {`codec snappy.*codec zstd[^\n]*largest fetch \d{1,2} records`},
 	"transactions": {`pushed[^\n]*client.id=receipts.*committed: true`},
 }
@@ -62,7 +63,7 @@ func TestEveryExampleWorksAsItsHeaderSays(t *testing.T) {
 				awaitOutput(t, expectedOutput[name][i], s.outputs...)
 			})
 		}
-		if strings.Contains(blocks[0], "kcfg broker") {
+		if strings.Contains(blocks[0], "kcfg broker") && name != "service" { // a service waits for its brokers
 			t.Run(name+" without a broker", func(t *testing.T) {
 				t.Parallel()
 				assertFailsWithoutBroker(t, filepath.Join(bin, name))
@@ -104,7 +105,9 @@ func assertFailsWithoutBroker(t *testing.T, program string) {
 func assertStopsOnSIGTERM(t *testing.T, bin, name string) {
 	t.Helper()
 	const listClients = "go run ./cmd/kcfg clients"
-	clientID := map[string]string{"consumer": "billing", "producer": "orders-api", "transactions": "receipts", "tuning": "tuning-"}[name]
+	clientID := map[string]string{
+		"consumer": "billing", "producer": "orders-api", "service": "receipts-consumer", "transactions": "receipts", "tuning": "tuning-",
+	}[name]
 	s := shell{t: t, bin: bin}
 	s.run("go run ./cmd/kcfg broker # keeps running")
 	s.run("go run ./cmd/kcfg setup --interval 2s")

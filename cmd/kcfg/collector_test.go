@@ -17,7 +17,7 @@ import (
 	"github.com/kcfg-go/kcfg/kcfgtest"
 )
 
-// This file runs the Prometheus collector of docs/go-client.md. It is in the command's module, so that the library
+// This file runs the Prometheus collector of docs/go-client-reference.md. It is in the command's module, so that the library
 // does not depend on Prometheus.
 
 var (
@@ -48,7 +48,7 @@ func (c kcfgCollector) Collect(ch chan<- prometheus.Metric) {
 }
 
 func TestTheManualShowsThisCollector(t *testing.T) {
-	page, err := os.ReadFile("../../docs/go-client.md")
+	page, err := os.ReadFile("../../docs/go-client-reference.md")
 	require.NoError(t, err)
 	_, block, found := strings.Cut(string(page), "client_golang/prometheus\"\n\n")
 	require.True(t, found)

@@ -128,7 +128,7 @@ func testDamage(t *testing.T, s solo, d damage) {
 	}
 }
 
-// isKnownDelay reports whether the client may take longer than bare kgo. docs/go-client.md and the comment on
+// isKnownDelay reports whether the client may take longer than bare kgo. docs/go-client-reference.md and the comment on
 // noAckConn in package override state these limits.
 func isKnownDelay(s solo, d damage) bool {
 	isSilent := d.kind == stall || d.kind == largerSize

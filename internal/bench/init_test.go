@@ -19,7 +19,7 @@ func TestImportingTheLibraryAllocatesLittle(t *testing.T) {
 	require.NoError(t, err, "%s", out)
 
 	total := 0
-	for _, m := range regexp.MustCompile(`(?m)^init github.com/kcfg-go/kcfg/.* (\d+) bytes`).FindAllSubmatch(out, -1) {
+	for _, m := range regexp.MustCompile(`(?m)^init github\.com/kcfg-go/kcfg/.* (\d+) bytes`).FindAllSubmatch(out, -1) {
 		n, err := strconv.Atoi(string(m[1]))
 		require.NoError(t, err)
 		total += n

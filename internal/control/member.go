@@ -2,8 +2,8 @@ package control
 
 import (
 	"cmp"
-	"regexp"
 
+	"github.com/kcfg-go/kcfg/internal/lazyregexp"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -12,7 +12,7 @@ const memberSuffixLength = 16
 
 // randomEnding matches the member IDs that are known to end in a UUID. The coordinator of a classic group appends one to
 // the client ID or the group instance ID. In other groups, the whole ID is a UUID in base64.
-var randomEnding = regexp.MustCompile(`(?:[0-9a-f]{8}(?:-?[0-9a-f]{4}){3}-?[0-9a-f]{12}|^[\w-]{22}(?:==)?)$`)
+var randomEnding = lazyregexp.New(`(?:[0-9a-f]{8}(?:-?[0-9a-f]{4}){3}-?[0-9a-f]{12}|^[\w-]{22}(?:==)?)$`)
 
 // MemberSuffix returns the random end of a member ID, for pushconfig.Report.MemberSuffix. It returns "" for an ID of an
 // unknown form, whose end could be a part of a withheld name.

@@ -3,7 +3,6 @@ package control
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/lazyregexp"
 	"github.com/kcfg-go/kcfg/internal/wire"
 	"github.com/kcfg-go/kcfg/sensitive"
 )
@@ -173,7 +173,7 @@ func (op *Operator) AlterOverRPC(ctx context.Context, overrides []dynconfig.Over
 }
 
 // jiraOrigin matches the tracking parameter of a link that was copied from Jira. It resembles a token.
-var jiraOrigin = regexp.MustCompile(`[?&]atlOrigin=\w+`)
+var jiraOrigin = lazyregexp.New(`[?&]atlOrigin=\w+`)
 
 // FilterReason returns the reason for a change, or a placeholder if it may contain a secret. Every application can
 // read the stored reasons.

@@ -144,13 +144,39 @@ func TestStatusHasNoErrorForADeadSeedBesideALiveOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})
 		var dials atomic.Int64
-		cl := c.Client([]kgo.Opt{kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+		secondDial := make(chan struct{})
+		cl := c.Client([]kgo.Opt{kgo.SeedBrokers("dead:1", "live:1"), kgo.Dialer(func(ctx context.Context, network, _ string) (net.Conn, error) {
 			c.Unreachable.Store(dials.Add(1) == 1)
-			return c.Dial(ctx, network, host)
+			if dials.Load() == 2 {
+				<-secondDial
+			}
+			return c.Dial(ctx, network, c.ListenAddrs()[0])
 		})})
-		require.NoError(t, cl.Ping(t.Context()))
-		require.Greater(t, dials.Load(), int64(1))
+		pinged := make(chan error)
+		go func() { pinged <- cl.Ping(t.Context()) }()
+		synctest.Wait()
+		assert.EqualValues(t, 2, dials.Load())
+		assert.NoError(t, errors.Join(cl.Status().PollErr, cl.Status().Err), "between the two seeds")
+		close(secondDial)
+		require.NoError(t, <-pinged)
 		require.NoError(t, errors.Join(cl.Status().PollErr, cl.Status().Err))
+	})
+}
+
+func TestALoggedStatusHasNoSecret(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t).Setup(admin.Setup{})
+		cl := c.Client(nil, client.ExtraConfig("api.keys:hunter2", "", sensitive.Int), client.ExtraConfig("app.keys:hunter2", "99999999999", sensitive.Int))
+		require.NoError(t, cl.Refresh(t.Context()))
+		status := cl.Status()
+		require.Len(t, status.HeldBack, 2)
+		status.User = "postgres://alice:hunter2@db/orders"
+		var logged bytes.Buffer
+		require.NoError(t, json.NewEncoder(&logged).Encode(status))
+		slog.New(slog.NewJSONHandler(&logged, nil)).Info("m", "status", status)
+		slog.New(slog.NewTextHandler(&logged, nil)).Info("m", "status", &status)
+		assert.Equal(t, 3, bytes.Count(logged.Bytes(), []byte("api.keys")))
+		assert.NotContains(t, logged.String(), "hunter2")
 	})
 }
 

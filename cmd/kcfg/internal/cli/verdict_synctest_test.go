@@ -169,6 +169,29 @@ func TestStatusAndWatchesNameTheHostThatATrialHasLost(t *testing.T) {
 	})
 }
 
+func TestStatusWaitsWhileAnotherProcessMayHaveReplacedAClientOfATrial(t *testing.T) {
+	for isKilled, want := range map[bool]int{true: exitTimedOut, false: exitOK} {
+		withTwoProducers(t, func(fx *fixture, first, second pushconfig.Report) {
+			fx.mustRunLine(setAcksAll + " -y --for 1h")
+			fx.produceReports(usingAcksAll(first), usingAcksAll(second))
+			time.Sleep(5 * time.Second)
+			next := producerReport("next", func(r *pushconfig.Report) { r.ProcessStart = time.Now() })
+			fx.produceReports(usingAcksAll(next))
+			fx.assertExit("status", exitTimedOut, "may have lost orders on host-1, where another process has started")
+			result := fx.start("status --watch")
+			for range 3 {
+				time.Sleep(50 * time.Second)
+				fx.produceReports(usingAcksAll(next), usingAcksAll(second))
+				if !isKilled { // it is a neighbor
+					fx.produceReports(usingAcksAll(first))
+				}
+			}
+			r := <-result
+			assert.Equal(fx, want, r.code, r.err)
+		})
+	}
+}
+
 func TestStatusPrintsItsTableAndFailsIfTheReportsSinceATrialCannotBeRead(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRunLine("setup --interval 1m")

@@ -48,7 +48,7 @@ func (fx *fixture) runSteps(merge func(string) string, steps ...string) {
 			var listed struct{ History []struct{ ID int64 } }
 			require.NoError(fx, json.Unmarshal([]byte(fx.mustRunLine("history -o json")), &listed))
 			fx.changeID("oncall", fmt.Sprint("undo -y --reason incident ", listed.History[0].ID))
-		case strings.HasPrefix(step, "alter"), strings.HasPrefix(step, "confirm"):
+		case strings.HasPrefix(step, "alter"), strings.HasPrefix(step, "confirm"), strings.HasPrefix(step, "undo"):
 			fx.changeID("oncall", step+" --reason incident")
 		default:
 			fx.mustRunLine(merge(step))
@@ -81,8 +81,8 @@ func TestApplyNeverReversesAChangeByHand(t *testing.T) {
 		"a waiting promotion":           {[]string{halfEntry, undoStep}, "value: 9", exitFailed, ""},
 		"that of a tried removal":       {[]string{"value: 5", "value: 5, trial: {value: null, percent: 50}", undoStep}, "", exitFailed, "5"},
 		"a waiting copy of a hotfix":    {[]string{"value: 5", setByHand + "9", undoStep, "value: 5"}, "value: 9", exitFailed, "5"},
-		"a new value":                   {[]string{"value: 9", undoStep}, "value: 7", exitOK, "7"},
-		"a prune of the file's entry":   {[]string{"value: 5", "value: 9", undoStep}, "", exitOK, ""},
+		"a new value":                   {[]string{"value: 9", undoStep}, "value: 7", exitFailed, ""},
+		"a prune of the file's entry":   {[]string{"value: 5", "value: 9", undoStep}, "", exitFailed, "5"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFetchingClient(t, func(fx *fixture, merge func(string) string) {

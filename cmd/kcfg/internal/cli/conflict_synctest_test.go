@@ -1,0 +1,251 @@
+//go:build synctests
+
+package cli
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kfake"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
+	"github.com/kcfg-go/kcfg/internal/testenv"
+)
+
+func TestApplySkipsAnEntryThatConflictsWithAChangeByHand(t *testing.T) {
+	const timedTrial = setByHand + "9 --percent 50 --for 4m --force short-trial"
+	for name, tt := range map[string]struct {
+		steps      []string
+		last, want string
+	}{
+		"an older pull request":         {[]string{"value: 3", setByHand + "7"}, "value: 5", "7"},
+		"a rerun":                       {[]string{"value: 5", "value: 3", setByHand + "7"}, "value: 5", "7"},
+		"a deleted entry":               {[]string{"value: 3", setByHand + "7"}, "", "7"},
+		"a fix that no file has":        {[]string{setByHand + "7"}, "value: 5", "7"},
+		"an edit beneath a trial":       {[]string{"value: 3", setByHand + "9 --percent 50"}, "value: 5", "3 9@50"},
+		"an undone trial after its end": {[]string{"value: 3", strings.Replace(timedTrial, "4m", "6m", 1), undoStep}, "value: 9", "3"},
+		"the first of two undos":        {[]string{"value: 3", setByHand + "7", setByHand + "9", "undo LAST -y", "undo LAST -y"}, "value: 9", "3"},
+		"an undo before a trial":        {[]string{"value: 3", setByHand + "8", undoStep, timedTrial}, "value: 8", "3"},
+		"an undo on top of a hotfix":    {[]string{"value: 3", setByHand + "7", setByHand + "9", undoStep, "value: 7"}, "value: 9", "7"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFetchingClient(t, func(fx *fixture, merge func(string) string) {
+				fx.runSteps(merge, tt.steps...)
+				time.Sleep(time.Minute)
+				for _, flags := range []string{" --dry-run", "", " --watch"} {
+					r := fx.runLine(merge(tt.last) + flags)
+					assert.Equal(fx, exitFailed, r.code, r.out+r.err)
+					assert.Regexp(fx, `changed by hand at 2000\S+ \(by oncall\S*: incident\), so the file's edit is skipped`, r.out)
+					assert.Regexp(fx, `a file that agrees.*"kcfg alter".*--overwrite reverts every change by hand`, r.err)
+					assert.NotContains(fx, r.out, "nothing to change")
+				}
+				assert.Equal(fx, tt.want, fx.storedSetting())
+			})
+		})
+	}
+}
+
+func TestOnlyValuesConflict(t *testing.T) {
+	const canary = setByHand + "9 --percent 20"
+	for name, tt := range map[string]struct {
+		steps   []string
+		want    string
+		differs bool
+	}{
+		"a new fallback":           {[]string{"value: 3", setByHand + "7", "value: 3, fallback: 2"}, "7", true},
+		"an old fallback":          {[]string{"value: 3, fallback: 2", setByHand + "7", "value: 7, fallback: 2"}, "7", false},
+		"that beneath a trial":     {[]string{"value: 3, fallback: 2", setByHand + "7", canary, "value: 7, fallback: 2"}, "7 9@20", true},
+		"a larger canary":          {[]string{canary, halfEntry, halfEntry}, "9@20", false},
+		"narrowed before":          {[]string{setByHand + "9 --percent 30", canary, halfEntry, halfEntry}, "9@20", false},
+		"narrowed afterwards":      {[]string{setByHand + "9 --percent 30", halfEntry, canary, halfEntry}, "9@20", false},
+		"the entry is edited":      {[]string{canary, halfEntry, "trial: {value: 9, percent: 10}"}, "9@10", false},
+		"a file's trial, narrowed": {[]string{halfEntry, canary, halfEntry}, "9@20", true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFetchingClient(t, func(fx *fixture, merge func(string) string) {
+				fx.runSteps(merge, tt.steps...)
+				assert.Equal(fx, tt.want, fx.storedSetting())
+				out := fx.mustRunLine(merge(tt.steps[len(tt.steps)-1]) + " --dry-run")
+				assert.Equal(fx, !tt.differs, strings.Contains(out, "nothing to change"), out)
+			})
+		})
+	}
+}
+
+func TestASkippedEntryOutranksAPendingWatch(t *testing.T) {
+	withFetchingClient(t, func(fx *fixture, merge func(string) string) {
+		fx.runSteps(merge, "value: 3", setByHand+"7") // the client never reports a value
+		r := fx.runLine(merge("value: 5}, {user: alice, clientId: orders, key: fetch.min.bytes, value: 2") + " --watch")
+		assert.Equal(fx, exitFailed, r.code)
+		assert.Regexp(fx, "(?s)skipped the file's edit.*still pending", r.err)
+	})
+}
+
+func TestOnlyAFileThatListsTheUserAgreesWithADeletionWithoutPrune(t *testing.T) {
+	for users, want := range map[string]string{"users: [alice]\n": "3", "users: [bob]\n": "", "": ""} {
+		withFetchingClient(t, func(fx *fixture, merge func(string) string) {
+			fx.runSteps(merge, "value: 3", deleteByHand)
+			fx.mustRunLine("apply -y " + fx.writeTempFile(users+"version: 1\ncluster: kfake\noverrides: []"))
+			fx.runSteps(merge, "value: 3")
+			assert.Equal(fx, want, fx.storedSetting(), users)
+		})
+	}
+}
+
+var (
+	mergeSeeds     = flag.Uint64("merge.seeds", 12, "the `number` of generated histories of merges and changes by hand")
+	mergeSeedsFrom = flag.Uint64("merge.from", 1, "the first `seed` of -merge.seeds")
+)
+
+// modelEntry is a file's entry, or a stored override. An empty string stands for no value, and for no trial.
+type modelEntry struct {
+	value, trial string
+	percent      int
+}
+
+func (e modelEntry) hasValuesOf(other modelEntry) bool {
+	return e.value == other.value && e.trial == other.trial
+}
+
+func (e modelEntry) values() []string { return []string{e.value, cmp.Or(e.trial, e.value)} }
+
+func (e modelEntry) has(value string) bool { return slices.Contains(e.values(), value) }
+
+func (e modelEntry) file() string {
+	var fields []string
+	if e.value != "" {
+		fields = append(fields, "value: "+e.value)
+	}
+	if e.trial != "" {
+		fields = append(fields, fmt.Sprintf("trial: {value: %s, percent: %d}", e.trial, e.percent))
+	}
+	if fields == nil {
+		return emptyFileOfAlice
+	}
+	return strings.Replace(emptyFileOfAlice, "[]", "[{user: alice, key: fetch.min.bytes, "+strings.Join(fields, ", ")+"}]", 1)
+}
+
+func (fx *fixture) storedEntry() (e modelEntry) {
+	for _, o := range fx.storedOverrides().All {
+		e.value = *cmp.Or(o.Standing, new(""))
+		if o.Trial.Running(time.Now()) {
+			e.trial, e.percent = *o.Trial.Value, o.Trial.Percent
+		}
+	}
+	return e
+}
+
+// mergeModel is the table of "Changes by hand" in docs/scripts.md. It knows nothing of records or the history.
+type mergeModel struct {
+	stored, lastGiven modelEntry
+	undoneAt          map[string]time.Time
+}
+
+// merge returns the row of the table for an entry, and the override afterwards.
+func (m *mergeModel) merge(e modelEntry) (row string, stored modelEntry) {
+	isUndone := func(value string) bool { return time.Since(m.undoneAt[value]) < 30*24*time.Hour }
+	isByHand := !m.stored.hasValuesOf(m.lastGiven)
+	switch {
+	case e == m.stored, isByHand && e.hasValuesOf(m.stored):
+		return "agrees", m.stored
+	case e == m.lastGiven:
+		return "unchanged", m.stored
+	case slices.ContainsFunc(e.values(), isUndone):
+		return "undone", m.stored
+	case !isByHand:
+		return "edits", e
+	case e == modelEntry{value: m.stored.value}:
+		return "agrees", m.stored
+	case m.stored.trial != "" && e == modelEntry{value: m.stored.trial}:
+		return "confirms", e
+	}
+	return "conflicts", m.stored
+}
+
+// observe takes over what is stored after any step.
+func (m *mergeModel) observe(stored modelEntry, isUndo bool) {
+	for _, value := range m.stored.values() {
+		if isUndo && !m.lastGiven.has(value) {
+			m.undoneAt[value] = time.Now()
+		}
+	}
+	for _, value := range stored.values() {
+		delete(m.undoneAt, value)
+	}
+	m.stored = stored
+}
+
+func TestApplyFollowsTheManualsTableInEveryHistory(t *testing.T) {
+	rows := make(map[string]int)
+	for seed := range testenv.Seeds(*mergeSeeds) {
+		t.Run(fmt.Sprint(*mergeSeedsFrom+seed), func(t *testing.T) {
+			withCluster(t, func(fx *fixture) {
+				fx.checkMergeHistory(rand.New(rand.NewPCG(*mergeSeedsFrom+seed, 0)), rows)
+			}, kfake.BrokerConfigs(map[string]string{"log.cleaner.backoff.ms": "31536000000"})) // kfake ignores the compaction lag
+		})
+	}
+	t.Log(rows)
+	if testenv.Seeds(*mergeSeeds) >= 12 {
+		assert.Len(t, rows, 6, "every row occurs")
+	}
+}
+
+// checkMergeHistory runs random merges and changes by hand, and counts the rows of the table that it meets.
+func (fx *fixture) checkMergeHistory(random *rand.Rand, rows map[string]int) {
+	force := " -y --force " + strings.Join(plan.Guards(), ",")
+	value := func() string { return fmt.Sprint(2 + random.IntN(4)) }
+	m := &mergeModel{undoneAt: make(map[string]time.Time)}
+	var file, beforeHand modelEntry
+	fx.mustRunLine("setup --interval 1m")
+	for range 40 {
+		time.Sleep(time.Second)
+		if random.IntN(2) == 0 {
+			set := "alter --user alice --set fetch.min.bytes=" + value()
+			steps := []string{set, set, set + " --percent 30", set + " --percent 60 --for 1h", "alter --user alice --delete fetch.min.bytes",
+				"confirm --user alice", "undo LAST", "undo LAST", "undo LAST", "2h", "500h"}
+			step, before := steps[random.IntN(len(steps))], m.stored
+			if wait, err := time.ParseDuration(step); err == nil {
+				time.Sleep(wait)
+			} else {
+				fx.runLine(step + force) // a refused change is as good as none
+			}
+			if m.observe(fx.storedEntry(), strings.HasPrefix(step, "undo")); m.stored != before {
+				beforeHand = before
+			}
+			fx.Logf("%s: %v", step, m.stored)
+			continue
+		}
+		edits := []modelEntry{
+			file, {}, {value: value()}, {value: value()}, {value: m.stored.value}, {value: m.stored.trial}, {value: beforeHand.value},
+			{file.value, value(), 50}, {m.stored.value, cmp.Or(m.stored.trial, value()), 10 + 40*random.IntN(3)},
+		}
+		file = edits[random.IntN(len(edits))]
+		row, want := m.merge(file)
+		r := fx.runLine("apply --prune " + fx.writeTempFile(file.file()) + force)
+		fx.Logf("apply %v: %s", file, row)
+		// The table leaves open whether a value conflicts that "kcfg alter" has just set back to the file's.
+		wasSetBack := func(value string) bool { return beforeHand.has(value) && !m.stored.has(value) }
+		if row == "edits" && r.code == exitFailed && slices.ContainsFunc(file.values(), wasSetBack) {
+			row, want = "conflicts", m.stored
+		}
+		rows[row]++
+		wantCode := exitOK
+		switch row {
+		case "conflicts", "undone":
+			wantCode = exitFailed
+		case "agrees", "edits", "confirms":
+			m.lastGiven = file
+		}
+		require.Equal(fx, wantCode, r.code, r.out+r.err)
+		require.Equal(fx, want, fx.storedEntry(), r.out)
+		m.observe(want, false)
+	}
+}

@@ -188,7 +188,9 @@ func checkRefreshInUse(b browser, reader *clusterReader) {
 		reader.rebuildModel(b.Context())
 		b.do(chromedp.Poll[chromedp.Void](fmt.Sprintf(`document.body.innerText.includes("No broker") === %t`, isDown)))
 	}
-	tm.overrides.All = []dynconfig.Override{newOverride(dynconfig.User("svc").Client("orders  api"), "acks", "all")}
+	trial := dynconfig.Override{Entity: dynconfig.User("svc").Client("orders  api"), Key: "acks"}
+	trial.Trial = &dynconfig.Trial{Value: new("all"), Percent: 10}
+	tm.overrides.All = []dynconfig.Override{trial}
 	tm.scope = *fleet.NewScope("", tm.overrides, nil, time.Now())
 	reader.rebuildModel(b.Context())
 	for _, use := range []struct{ path, action, state, want string }{

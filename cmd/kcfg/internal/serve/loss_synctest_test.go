@@ -164,7 +164,8 @@ func TestOverridesAreShownBeforeAnyReportCouldBeRead(t *testing.T) {
 		read := newReadFunc(t, adm)
 		got := read()
 		assert.Contains(t, got, "alice")
-		assert.Contains(t, got, "--delete acks")
+		assert.Contains(t, got, "acks=all")
+		assert.NotContains(t, got, "--delete acks", "a client may need it")
 	})
 }
 
@@ -199,7 +200,7 @@ func TestALossIsShownWhileAnOverrideIsMissingForADayAtMost(t *testing.T) {
 				got := read()
 				assert.Contains(t, got, isLost)
 				assert.Regexp(t, "still lacks 1 override.\n<ul><li><code>acks=all</code> for user bob</li></ul>", got)
-				assert.Contains(t, got, "--user carol --delete acks", "a new override can be rolled back")
+				assert.Contains(t, got, "<small>user carol</small>", "a new override is listed")
 				assert.Contains(t, got, "kcfg apply FILE")
 				assert.NotRegexp(t, "Lost with|kcfg restore", got)
 

@@ -1,0 +1,81 @@
+//go:build synctests
+
+package cli
+
+import (
+	"encoding/json"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+// withRedundantOverrides calls fn with overrides of fetch.min.bytes=5. The code of byhand, infile and hotfix has that value,
+// the code of needy has another, and monthly has no client.
+func withRedundantOverrides(t *testing.T, fn func(fx *fixture)) {
+	t.Helper()
+	withCluster(t, func(fx *fixture) {
+		fx.mustRunLine("setup")
+		for id, value := range map[string]string{"byhand": "5", "infile": "5", "hotfix": "5", "needy": "8"} {
+			fx.produceReports(newReport(id, func(r *pushconfig.Report) {
+				r.ClientID, r.Accepts, r.Configs = id, []string{dynconfig.FetchMinBytes}, configs("fetch.min.bytes="+value)
+			}))
+		}
+		entries := "[{user: alice, clientId: infile, key: fetch.min.bytes, value: 5}, {user: alice, clientId: hotfix, key: fetch.min.bytes, value: 4}]"
+		fx.mustRunLine("apply -y " + fx.writeTempFile(strings.Replace(emptyFileOfAlice, "[]", entries, 1)))
+		for _, id := range []string{"byhand", "hotfix", "needy", "monthly"} {
+			fx.mustRunLine("alter --user alice --set fetch.min.bytes=5 -y --force unknown-target --client-id " + id)
+		}
+		fn(fx)
+	})
+}
+
+func TestCheckEndsWithTheOverridesThatCanGo(t *testing.T) {
+	withRedundantOverrides(t, func(fx *fixture) {
+		_, notes, _ := strings.Cut(fx.mustRunLine("check"), "violate a rule.\n")
+		assert.Regexp(fx, `client-id byhand changes no known client's value. To remove it, run:\n  kcfg alter `, notes)
+		assert.Regexp(fx, `client-id infile .*delete its entry from the overrides file.\n`, notes)
+		assert.Regexp(fx, `client-id hotfix .*delete its entry.*run:\n  kcfg alter `, notes)
+		assert.Regexp(fx, `client-id monthly matches no known client.*\n$`, notes)
+		assert.NotContains(fx, notes, "needy")
+
+		var result struct{ Notes []string }
+		require.NoError(fx, json.Unmarshal([]byte(fx.mustRunLine("check byhand -o json")), &result))
+		assert.Contains(fx, strings.Join(result.Notes, "\n"), "--client-id byhand --delete fetch.min.bytes")
+		assert.NotRegexp(fx, "infile|monthly", strings.Join(result.Notes, "\n"))
+
+		commands := regexp.MustCompile(`(?m)^  kcfg (.*)`).FindAllStringSubmatch(notes, -1)
+		require.Len(fx, commands, 2)
+		for _, command := range commands {
+			fx.mustRunLine(command[1] + " -y")
+		}
+		assert.NotRegexp(fx, "client-id (byhand|hotfix)", fx.mustRunLine("check"))
+	})
+}
+
+func TestCheckNamesNoOverrideUnlessItKnowsEveryClientsValue(t *testing.T) {
+	for name, obscure := range map[string]func(*fixture){
+		"a suspension": func(fx *fixture) { fx.mustRunLine("suspend -y") },
+		"an unreadable report": func(fx *fixture) {
+			cl, err := kgo.NewClient(fx.clientOpts...)
+			require.NoError(fx, err)
+			defer cl.Close()
+			require.NoError(fx, cl.ProduceSync(fx.Context(), &kgo.Record{Topic: "_kcfg_clients", Key: []byte("pod"), Value: []byte("{")}).FirstErr())
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRedundantOverrides(t, func(fx *fixture) {
+				obscure(fx)
+				out := fx.runLine("check").out
+				assert.Contains(fx, out, "violate a rule")
+				assert.NotContains(fx, out, "known client")
+			})
+		})
+	}
+}

@@ -1,0 +1,50 @@
+package serve
+
+import (
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+func TestPagesOfferOnlyTheRemovalsThatCheckOffers(t *testing.T) {
+	svc := dynconfig.User("svc")
+	byHand := newOverride(svc.Client("fixed"), "acks", "all")
+	inFile := byHand
+	inFile.FileSetting = &byHand.Setting
+	trial := dynconfig.Override{Entity: svc.Client("weak"), Key: "acks"}
+	trial.Trial = &dynconfig.Trial{Value: new("all"), Until: time.Now().Add(time.Hour)}
+	const command, entry = "--client-id fixed --delete acks", "delete its entry"
+	for name, tt := range map[string]struct {
+		stored  []dynconfig.Override
+		lacking admin.Reports
+		readErr error
+		want    string
+	}{
+		"the code has the value": {stored: []dynconfig.Override{byHand}, want: command},
+		"a file's override":      {stored: []dynconfig.Override{inFile}, want: entry},
+		"missing reports":        {stored: []dynconfig.Override{byHand}, readErr: io.EOF},
+		"an unread past":         {stored: []dynconfig.Override{byHand}, lacking: admin.Reports{PastErr: io.EOF}},
+		"a truncated past":       {stored: []dynconfig.Override{inFile}, lacking: admin.Reports{Truncated: true}},
+		"no known client":        {stored: []dynconfig.Override{newOverride(svc.Client("monthly"), "acks", "all")}},
+		"beneath a trial":        {stored: []dynconfig.Override{newOverride(svc, "acks", "all"), trial}, want: "End the trial"},
+	} {
+		reader, reports := newSmallReader(t), tt.lacking
+		reports.Clients = []admin.ClientReport{
+			newReport("1", "fixed", pushconfig.Producer, nil),
+			newReport("2", "weak", pushconfig.Producer, map[string]string{"acks": "1", "enable.idempotence": "false"}),
+		}
+		reader.teams[0].update(reports, admin.Overrides{Header: dynconfig.Header{Version: 1}, All: tt.stored}, tt.readErr, reader.rules, time.Now())
+		reader.rebuildModel(t.Context())
+		page := get(t, newHandler(reader), "/overrides").Body.String()
+		assert.Contains(t, page, tt.want, name)
+		assert.Equal(t, tt.want == command, strings.Contains(page, "Remove the override"), name)
+		assert.Equal(t, tt.want == entry, strings.Contains(page, entry), name)
+	}
+}

@@ -3,12 +3,21 @@
 package cli
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kfake"
 )
+
+// commitAndCheckOut commits the overrides file $2 to the repository in $1, and enters a clone in $3.
+const commitAndCheckOut = `
+export COMMIT=abc123 GIT_CONFIG_GLOBAL=/dev/null
+cd "$1" && git init -qb main && echo "$2" >overrides.yaml && git add . &&
+	git -c user.name=ci -c user.email=ci@example.com commit -q --allow-empty -m change && git clone -q . "$3" && cd "$3" || exit 99
+`
 
 func TestTheManualsJobsForCIKeepTheClusterLikeTheFile(t *testing.T) {
 	_, block, _ := strings.Cut(readScript(t, "docs/scripts.md"), "```bash\n")
@@ -21,11 +30,15 @@ func TestTheManualsJobsForCIKeepTheClusterLikeTheFile(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")
 		fx.startCanaryFleet()
-		run := func(job, clientID string) int {
-			file := fx.writeTempFile("{version: 1, cluster: kfake, users: [ANONYMOUS], overrides: [" +
-				"{user: ANONYMOUS, clientId: " + clientID + ", key: acks, value: all}]}")
-			script := "COMMIT=abc123\n" + strings.ReplaceAll(job, "overrides.yaml", `"$1"`)
-			return fx.runScript(script, []string{file}, func(string) {})
+		branch := fx.TempDir()
+		runAfter := func(commands, job, clientID string) int {
+			file := "{version: 1, cluster: kfake, users: [ANONYMOUS], overrides: [{user: ANONYMOUS, clientId: " + clientID + ", key: acks, value: all}]}"
+			job = strings.ReplaceAll(job, "apply overrides.yaml", `apply "$PWD/overrides.yaml"`) // kcfg runs in the test's directory
+			return fx.runScript(commitAndCheckOut+commands+"\n"+job, []string{branch, file, fx.TempDir()}, func(string) {})
+		}
+		run := func(job, clientID string) int { return runAfter("", job, clientID) }
+		printed := func(job, text string) bool {
+			return runAfter("exec >log", job+"grep -q "+text+" log", "orders") == 0
 		}
 
 		assert.Equal(fx, exitFailed, run(pullRequest, "ordres"), "a typo")
@@ -33,7 +46,10 @@ func TestTheManualsJobsForCIKeepTheClusterLikeTheFile(t *testing.T) {
 		assert.Equal(fx, differs, run(schedule, "orders"), "before the merge")
 		assert.Empty(fx, fx.storedValues(), "only the merge may write")
 
+		assert.True(fx, printed(schedule, "acks"))
+		assert.Equal(fx, differs, runAfter("git checkout -q HEAD~4", merge, "orders"), "a rerun of the pipeline with the typo")
 		assert.Equal(fx, exitOK, run(merge, "orders"))
+		assert.False(fx, printed(schedule, "acks"))
 		assert.Contains(fx, fx.mustRun("status"), "applied by 24 of 24 clients")
 		assert.Contains(fx, fx.mustRun("history"), "abc123")
 		assert.Equal(fx, exitOK, run(schedule, "orders"))
@@ -57,10 +73,36 @@ func TestTheManualsJobsForCIKeepTheClusterLikeTheFile(t *testing.T) {
 		fx.mustRun("suspend", "--yes")
 		assert.Equal(fx, exitTimedOut, run(merge, "orders"), "while suspended")
 		assert.Equal(fx, differs, run(schedule, "orders"), "while suspended")
+		assert.True(fx, printed(schedule, "ANONYMOUS"), "who has suspended the overrides")
 		fx.mustRun("resume", "--yes")
 		assert.Equal(fx, exitOK, run(schedule, "orders"))
 
 		fx.dropTopic("_kcfg_dynamic_configs")
 		assert.Equal(fx, exitFailed, run(schedule, "orders"), "a failure of kcfg keeps its status")
 	})
+}
+
+func TestTheManualsRecipeKeepsAStandbyLikeThePrimary(t *testing.T) {
+	_, recipe, _ := strings.Cut(readScript(t, "docs/recovery.md"), "## Fail over to a standby")
+	parts := regexp.MustCompile("(?s)kcfg (apply standby.yaml[^\n]*).*?add `(--force [^`]*)`").FindStringSubmatch(recipe)
+	require.NotNil(t, parts)
+	var exports []string
+	withCluster(t, func(primary *fixture) {
+		primary.mustRunLine("setup")
+		for _, change := range []string{
+			"alice --set acks=all", "bob --set fetch.min.bytes=5", "bob --set fetch.min.bytes=9 --percent 50", "bob --set fetch.min.bytes=7",
+			"bob --delete fetch.min.bytes", "alice --delete acks",
+		} {
+			primary.mustRunLine("alter --user " + change + unguarded)
+			exports = append(exports, strings.Replace(primary.exportedYAML(), "kfake", "standby", 1))
+		}
+	})
+	withCluster(t, func(standby *fixture) {
+		standby.mustRunLine("setup")
+		standby.mustRunLine("alter --user carol --set acks=all" + unguarded)
+		for _, export := range exports {
+			standby.mustRunLine(strings.Replace(parts[1], "standby.yaml", standby.writeTempFile(export), 1) + " --yes " + parts[2])
+			assert.Equal(standby, export, standby.exportedYAML())
+		}
+	}, kfake.ClusterID("standby"))
 }

@@ -139,7 +139,7 @@ func TestPlanOverRPCsAssumesTheDefaultIntervalAndGuardsAWeakerCodec(t *testing.T
 func TestAdviceToSetUpOverRPCsSaysThatOverridesAreDropped(t *testing.T) {
 	_, addr, _ := startBroker(t, "--port", "0")
 	const alter = "alter --user alice --set acks=all --yes"
-	for _, line := range []string{"clients", "status", "history", "undo --yes", "suspend --yes", "check", alter + " --watch"} {
+	for _, line := range []string{"clients", "status", "history", "undo 2 --yes", "suspend --yes", "check", alter + " --watch"} {
 		var out bytes.Buffer
 		assert.Equal(t, exitFailed, Run(t.Context(), &out, &out, strings.Fields(line+" --bootstrap-server "+addr)), line)
 		assert.Regexp(t, "kcfg setup.*drop every override that was set over the RPCs", out.String(), line)

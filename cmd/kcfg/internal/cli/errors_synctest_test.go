@@ -333,7 +333,7 @@ func TestErrorsHaveOnePrefixAndANextStep(t *testing.T) {
 
 func TestCommandsSuggestSetupOnANewCluster(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
-		for _, args := range []string{"clients", "show", "drift", "check", "describe --user a", alterHeartbeat, "status", "confirm", "undo", "history", "suspend", "resume"} {
+		for _, args := range []string{"clients", "show", "drift", "check", "describe --user a", alterHeartbeat, "status", "confirm", "undo 2", "history", "suspend", "resume"} {
 			r := fx.runLine(args)
 			assert.Contains(t, r.out+r.err, "kcfg setup", args)
 		}

@@ -190,7 +190,7 @@ func TestAPlanPromisesNothingForAClientIDWithAHostName(t *testing.T) {
 		out := fx.mustRunLine("alter --set acks=all -y --client-id depot@" + pod)
 		assert.Regexp(fx, note+".*stable client ID.*--user", out)
 		assert.NotContains(fx, out, promise)
-		assert.NotContains(fx, fx.mustRunLine("undo --dry-run"), note, "no pod can miss a removal")
+		assert.NotContains(fx, fx.mustRunLine("undo LAST --dry-run"), note, "no pod can miss a removal")
 	})
 }
 
@@ -477,7 +477,7 @@ func TestAPlanWarnsIfTheOverridesTopicLacksReplicas(t *testing.T) {
 			}
 			fx.describeReplicas(0, map[string][]int32{topic: tt.inSync})
 			warning := fmt.Sprintf("topic %s has %d of 3 replicas in sync and needs", topic, len(tt.inSync))
-			for _, command := range []string{"undo", "suspend", "undo -o json", "alter --user alice --delete heartbeat.interval.ms"} {
+			for _, command := range []string{"undo LAST", "suspend", "undo LAST -o json", "alter --user alice --delete heartbeat.interval.ms"} {
 				start := time.Now()
 				assert.Equal(t, tt.warns, strings.Contains(fx.mustRunLine(command+" --dry-run"), warning), "%s: %s", name, command)
 				assert.Less(t, time.Since(start), time.Second)

@@ -87,7 +87,7 @@ func TestRestoredClusterExportsTheSameFile(t *testing.T) {
 			require.Equal(fx, exitOK, fx.runAs("alice@host", "restore", file, "-y", "--reason", "lost").code)
 			assert.Equal(fx, exported, fx.backup())
 			fx.mustRun("resume", "-y")
-			assert.Contains(fx, fx.runAs("alice@host", "undo", "LAST", "-y").err, "was a restore")
+			assert.Contains(fx, fx.runAs("alice@host", "undo", "--user", "carol", "-y").err, "was a restore")
 			fx.mustRun("undo", "0", "-y")
 			assert.NotContains(fx, fx.backup(), "carol")
 

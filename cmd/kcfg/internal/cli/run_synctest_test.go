@@ -112,7 +112,7 @@ func TestACommandStaysWithTheClusterOfItsBootstrapServer(t *testing.T) {
 				stagingAddr, prodAddr := staging.ListenAddrs()[0], prod.kfake.ListenAddrs()[0]
 
 				for _, line := range []string{
-					"alter --user alice --set acks=all --force unknown-target --yes", "suspend --yes", "resume --yes", "undo --yes",
+					"alter --user alice --set acks=all --force unknown-target --yes", "suspend --yes", "resume --yes", "undo --user alice --yes",
 					"setup --name staging", "setup --interval 7m", "apply --yes " + export, "restore --yes " + export,
 					"clients", "status", "history", "describe --entity-type overrides",
 				} {
@@ -504,7 +504,7 @@ func TestMessagesAboutReplicasDescribePartitionZeroOfTheOverridesTopic(t *testin
 			fx.mustRunLine("alter -y --topic " + topic + " --set min.insync.replicas=2")
 			replicas := []int32{0, 1, 2}
 			fx.describeReplicas(0, map[string][]int32{topic: tt.first}, kmsg.MetadataResponseTopicPartition{Partition: 1, Replicas: replicas, ISR: tt.added})
-			assert.Equal(fx, tt.warns, strings.Contains(fx.mustRunLine("undo --dry-run"), topic+" has 1 of 3 replicas in sync and needs 2"), name)
+			assert.Equal(fx, tt.warns, strings.Contains(fx.mustRunLine("undo LAST --dry-run"), topic+" has 1 of 3 replicas in sync and needs 2"), name)
 
 			var down atomic.Bool
 			down.Store(true)
@@ -642,7 +642,7 @@ func TestThePrefixVariableIsTheDefaultOfTheFlag(t *testing.T) {
 		const change = "alter --user alice --set acks=all --force unknown-target"
 		assert.Contains(t, fx.mustRunLine(change+" --dry-run -o yaml"), `topicsPrefix: "shop."`)
 		assert.Regexp(t, `(?s)Topics prefix: shop\..*kcfg undo \d+ --topics-prefix shop\.`, fx.mustRunLine(change+" --yes"))
-		assert.Contains(t, fx.runLine("undo --yes").err, "--topics-prefix=shop.")
+		assert.Contains(t, fx.runLine("undo --user alice --yes").err, "--topics-prefix=shop.")
 		fx.mustRun("setup", "--topics-prefix", "other.")
 		assert.NotNil(t, fx.kfake.TopicInfo("other._kcfg_clients"))
 		fx.Setenv("KCFG_TOPICS_PREFIX", "\n")

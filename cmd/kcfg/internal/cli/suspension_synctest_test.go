@@ -124,7 +124,7 @@ func TestSuspendAndResumeWorkWhileTheLeaderOfTheReportsIsSilent(t *testing.T) {
 				assert.Zero(c, r.changes)
 
 				c.dialers.Store(c.addrs[otherNode], dial)
-				prompted := c.runInteractive(strings.NewReader("yes\n"), "undo")
+				prompted := c.runInteractive(strings.NewReader("yes\n"), "undo", "LAST")
 				assert.Equal(c, exitOK, prompted.code, prompted.err)
 				assert.Contains(c, prompted.err, "some clients are missing")
 			})

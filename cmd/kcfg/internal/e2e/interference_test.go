@@ -69,7 +69,7 @@ func TestAnOpenTransactionFailsAChangeAndBlocksTheNext(t *testing.T) {
 	out, code := s.run(kafkatest.Bob, "suspend --yes")
 	assert.Equal(t, 4, code)
 	assert.Regexp(t, "the change is stored.*offset [0-9]+.*kafka-transactions.sh", out)
-	for _, line := range []string{"suspend --yes", "resume --yes", "undo --yes", "setup --interval 3s"} {
+	for _, line := range []string{"suspend --yes", "resume --yes", "undo 2 --yes", "setup --interval 3s"} {
 		out, code := s.run(kafkatest.Admin, line)
 		assert.Equal(t, 4, code, line)
 		assert.Contains(t, out, "nothing was written", line)

@@ -82,7 +82,7 @@ func TestAnOperatorEndsAnOutageThatAnOverrideCauses(t *testing.T) {
 	assert.Contains(t, out, "NOT_ENOUGH_REPLICAS")
 	connection := " --bootstrap-server " + strings.Join(c.Addrs(), ",") + "\n"
 	assert.Contains(t, out, "topic orders has 1 of 2 replicas in sync and needs 2:\n    kcfg "+lower+connection)
-	assert.Contains(t, c.mustRun("undo --dry-run"), "_kcfg_dynamic_configs has 1 of 3 replicas in sync and needs 2")
+	assert.Contains(t, c.mustRun("undo --client-id orders-api --dry-run"), "_kcfg_dynamic_configs has 1 of 3 replicas in sync and needs 2")
 	_, stillAcknowledged := p.counts()
 	require.Equal(t, acknowledged, stillAcknowledged, "the producer has stopped")
 
@@ -155,7 +155,7 @@ func TestAHealthyRollingRestartIsNeverFailing(t *testing.T) {
 		require.NoError(t, c.Stop(node))
 		c.awaitProgress(p)
 		assert.NotContains(t, c.mustRun("status"), "replicas")
-		assert.NotContains(t, c.mustRun("undo --dry-run"), "replicas")
+		assert.NotContains(t, c.mustRun("undo --client-id orders-api --dry-run"), "replicas")
 		require.NoError(t, c.Restart(t.Context(), node))
 		c.awaitInSync(3, "orders", "_kcfg_clients", "_kcfg_dynamic_configs")
 	}

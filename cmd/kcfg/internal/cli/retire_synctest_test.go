@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -78,4 +79,36 @@ func TestCheckNamesNoOverrideUnlessItKnowsEveryClientsValue(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestStatusGivesTheConfiguredValuesThatDiffer(t *testing.T) {
+	withRedundantOverrides(t, func(fx *fixture) {
+		out := fx.runLine("status").out
+		assert.Regexp(fx, `client-id needy, .*; configured as 8 in 1 client\n`, out)
+		assert.Equal(fx, 1, strings.Count(out, "configured"), out)
+		assert.Regexp(fx, `"configured": \[\s*{\s*"value": "8",\s*"clients": 1`, fx.runLine("status -o json").out)
+	})
+}
+
+func TestStatusSaysThatAJobHasUsedAnOverride(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		const unconfirmed = "no client has confirmed"
+		runJob := func(instance string, modify func(*pushconfig.Report)) string {
+			time.Sleep(time.Second)
+			r := producerReport(instance, modify)
+			r.Closed = true
+			fx.produceReports(r)
+			time.Sleep(time.Second)
+			return fx.mustRunLine("status")
+		}
+		fx.mustRunLine("setup")
+		runJob("before", withAcksAll(""))
+		fx.mustRunLine("alter --user alice --set acks=all -y")
+		assert.Contains(fx, fx.mustRunLine("status"), unconfirmed, "that run had an earlier override")
+		assert.Contains(fx, runJob("missed", nil), unconfirmed)
+
+		out := runJob("used", withAcksAll(""))
+		assert.Regexp(fx, `^user alice, acks=all: no running client matches; used by the run of orders that ended at 2000\S+; configured as 1 in 1 client\n$`, out)
+		assert.Contains(fx, fx.mustRunLine("status -o json"), `"lastRun": "2000-`)
+	})
 }

@@ -227,14 +227,14 @@ func TestTheUndoOfAUsersOverrideCountsOnlyTheClientsThatLoseIt(t *testing.T) {
 
 func TestATrialOverAPermanentValueIsAppliedOnlyByItsClients(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
-		const want = "else 1: applied by 2 of 2 clients; 2 in the trial, out of 3 matching clients\n"
+		const want = "else 1: applied by 2 of 2 clients; 2 in the trial, out of 3 matching clients"
 		permanent := acksAllApplied()
 		permanent.Value, permanent.InForce = "1", "1"
 		fx.mustRun("setup")
 		fx.produceReports(reportIn(0, "alice", acksAllApplied()), reportIn(1, "alice", acksAllApplied()), reportIn(7, "alice", permanent))
 		fx.mustRunLine("alter --user alice --set acks=1 -y")
-		assert.Contains(fx, fx.mustRunLine("alter --user alice --set acks=all -y --percent 67 --watch"), want)
-		assert.Contains(fx, fx.mustRunLine("status"), want)
+		assert.Contains(fx, fx.mustRunLine("alter --user alice --set acks=all -y --percent 67 --watch"), want+"\n")
+		assert.Contains(fx, fx.mustRunLine("status"), want+"; configured as 1 in 3 clients\n")
 	})
 }
 
@@ -742,7 +742,7 @@ func TestAFailingOverrideFailsStatusWithoutWaitingForPendingClients(t *testing.T
 		assert.Equal(fx, exitOK, fx.runLine("status --user bob").code)
 
 		fx.produceReports(producerReport("slow", withAcksAll("")), producerReport("stopped", withAcksAll("")))
-		assert.Contains(fx, fx.mustRun("status", "--watch"), "applied by 3 of 3 clients\n")
+		assert.Contains(fx, fx.mustRun("status", "--watch"), "applied by 3 of 3 clients; configured as 1 in 3 clients\n")
 	})
 }
 
@@ -976,7 +976,7 @@ func TestAnErrorThatTheFirstRetryCuresFailsNoCommand(t *testing.T) {
 		fx.outliveTrials()
 		p.rejectNext.Store(1)
 		for range 20 {
-			assert.Contains(fx, fx.mustRun("status"), "applied by 1 of 1 client\n")
+			assert.Contains(fx, fx.mustRun("status"), "applied by 1 of 1 client; configured as 1 in 1 client\n")
 			fx.mustRunLine("confirm --yes --dry-run")
 			time.Sleep(500 * time.Millisecond)
 		}

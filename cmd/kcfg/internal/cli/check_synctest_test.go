@@ -486,7 +486,7 @@ func TestAStoppedApplicationCountsForTheViolationAfterATrial(t *testing.T) {
 	withJob(t, nil, func(fx *fixture) {
 		fx.mustRunLine(fixJob)
 		file := fx.writeTempFile("{version: 1, cluster: kfake, overrides: [{user: alice, clientId: job, key: acks, trial: {value: all, until: 2000-01-02T00:00:00Z}}]}")
-		fx.assertPrints(exitFailed, "apply --yes "+file, "violation: for 1 client, from 2000-01-02")
+		fx.assertPrints(exitFailed, "apply --yes --overwrite "+file, "violation: for 1 client, from 2000-01-02")
 	})
 }
 

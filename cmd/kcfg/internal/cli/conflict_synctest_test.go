@@ -21,7 +21,7 @@ import (
 )
 
 func TestApplySkipsAnEntryThatConflictsWithAChangeByHand(t *testing.T) {
-	const timedTrial = setByHand + "9 --percent 50 --for 4m --force short-trial"
+	const timedTrial = setByHand + "9 --percent 50 --force short-trial --for "
 	for name, tt := range map[string]struct {
 		steps      []string
 		last, want string
@@ -31,9 +31,9 @@ func TestApplySkipsAnEntryThatConflictsWithAChangeByHand(t *testing.T) {
 		"a deleted entry":               {[]string{"value: 3", setByHand + "7"}, "", "7"},
 		"a fix that no file has":        {[]string{setByHand + "7"}, "value: 5", "7"},
 		"an edit beneath a trial":       {[]string{"value: 3", setByHand + "9 --percent 50"}, "value: 5", "3 9@50"},
-		"an undone trial after its end": {[]string{"value: 3", strings.Replace(timedTrial, "4m", "6m", 1), undoStep}, "value: 9", "3"},
+		"an undone trial after its end": {[]string{"value: 3", timedTrial + "6m", undoStep}, "value: 9", "3"},
 		"the first of two undos":        {[]string{"value: 3", setByHand + "7", setByHand + "9", "undo LAST -y", "undo LAST -y"}, "value: 9", "3"},
-		"an undo before a trial":        {[]string{"value: 3", setByHand + "8", undoStep, timedTrial}, "value: 8", "3"},
+		"an undo before a trial":        {[]string{"value: 3", setByHand + "8", undoStep, timedTrial + "4m"}, "value: 8", "3"},
 		"an undo on top of a hotfix":    {[]string{"value: 3", setByHand + "7", setByHand + "9", undoStep, "value: 7"}, "value: 9", "7"},
 	} {
 		t.Run(name, func(t *testing.T) {

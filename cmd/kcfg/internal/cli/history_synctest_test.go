@@ -46,7 +46,7 @@ func TestHistoryCountsAllOfAnUndoAsUndoneAfterCompaction(t *testing.T) {
 		require.NotRegexp(fx, `acks +- +all for 50%`, fx.mustRun("history"), "the trial's first record is gone")
 		fx.mustRunLine("undo LAST -y")
 		assert.Empty(fx, fx.storedValues())
-		assert.Contains(fx, fx.withLastID([]string{"LAST"}), "LAST", "no change is left to undo")
+		assert.Zero(fx, fx.lastChangeID(), "no change is left to undo")
 
 		fx.mustRunLine("undo 6 -y") // the confirmation is back, by a change that does not count as undone
 		assert.Equal(fx, []string{"acks=all"}, fx.storedValues())
@@ -64,7 +64,7 @@ func TestHistoryKeepsAPermanentValueThatWasSetWithAnUndoneTrial(t *testing.T) {
 		assert.Equal(fx, []string{"fetch.min.bytes=2"}, fx.storedValues())
 		assert.Contains(fx, fx.mustRunLine("undo LAST -y"), "reverts change 2")
 		assert.Empty(fx, fx.storedValues())
-		assert.Contains(fx, fx.withLastID([]string{"LAST"}), "LAST", "no change is left to undo")
+		assert.Zero(fx, fx.lastChangeID(), "no change is left to undo")
 	})
 }
 

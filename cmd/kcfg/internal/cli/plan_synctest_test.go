@@ -420,6 +420,7 @@ func TestOnlyAChangeThatExtendsACanaryWarnsOfARestart(t *testing.T) {
 		apply := func(percent string) string {
 			return "apply --yes " + fx.writeTempFile(strings.ReplaceAll(export, "percent: 30", "percent: "+percent))
 		}
+		fx.mustRunLine(apply("30")) // an export must be applied before it is edited
 		fx.outliveTrials()
 		fx.assertRefused(apply("60"), exitFailed, "add --force violation\n")
 		for _, step := range []struct {

@@ -36,6 +36,7 @@ func TestEveryCommandRefusesARulesFileWithASecondDocument(t *testing.T) {
 		"confirm": {"--user", "orders"},
 		"restore": {overrides},
 		"show":    {"orders"},
+		"undo":    {"2"},
 	}
 	lines := [][]string{{"check", "testdata/producer.properties"}}
 	for _, cmd := range new(app).rootCommand().Commands() {

@@ -114,7 +114,7 @@ func TestPagesInABrowser(t *testing.T) {
 	}{
 		{"navigation with the mouse", checkMouseNavigation},
 		{"navigation with the keyboard", checkKeyboardNavigation},
-		{"the search and commands need no mouse", checkKeyboardShortcuts},
+		{"the search and commands need no mouse", func(b browser) { checkKeyboardShortcuts(b, reader) }},
 		{"client names are never executed", checkHostileNames},
 		{"pages fit narrow screens in dark mode", checkNarrowDarkLayout},
 		{"a page refreshes itself", func(b browser) { checkAutoRefresh(b, reader) }},
@@ -160,7 +160,9 @@ func (b browser) pressSlash() {
 	require.NoError(b, err)
 }
 
-func checkKeyboardShortcuts(b browser) {
+func checkKeyboardShortcuts(b browser, reader *clusterReader) {
+	reader.teams[0].skipped = 0 // otherwise, no page offers a removal
+	reader.rebuildModel(b.Context())
 	b.open("/?token=secret")
 	assert.Equal(b, b.url+"/", evalJS[string](b, `location.href`))
 	b.pressSlash()

@@ -59,7 +59,7 @@ func TestNoRouteShowsASecretInAName(t *testing.T) {
 	}
 	assert.Contains(t, get(t, h, "/metrics").Body.String(), `kcfg_overrides{client_id="(withheld)",key="session.timeout.ms"`)
 	assert.Contains(t, get(t, h, "/api/changes").Body.String(), `"application":"(withheld)"`)
-	assert.Contains(t, get(t, h, "/overrides").Body.String(), "--client-id orders:1@pod-7")
+	assert.Contains(t, get(t, h, "/api/overrides").Body.String(), "--client-id orders:1@pod-7")
 	for _, path := range []string{"/api/groups", "/api/history", "/api/clients"} {
 		assert.NotContains(t, get(t, h, path).Body.String(), `"total":0`)
 		assert.Contains(t, get(t, h, path+"?q=hunter").Body.String(), `"total":0`, "a search reveals nothing")

@@ -264,6 +264,7 @@ type world struct {
 	reportsErr error
 	extraErr   error // of every read that the verdict asks for
 	hiddenErr  error
+	lacksUpTo  time.Time // if set, the endings and the past lack earlier reports
 
 	firstRead time.Time     // readAt by default
 	pause     time.Duration // between two reads
@@ -321,9 +322,9 @@ func (w *world) judge(s subject, reads ...[]report) string {
 		switch w.asked = append(w.asked, read); read {
 		case errNeedsEndings:
 			ended := slices.DeleteFunc(slices.Concat(w.ended, e.state.Clients), func(r report) bool { return r.IsLive() || r.At.Before(e.endingsSince()) })
-			e.endings = &endings{admin.Endings{Clients: ended, IsComplete: true}, e.state.Clients, w.history, w.extraErr}
+			e.endings = &endings{admin.Endings{Clients: ended, IsComplete: w.lacksUpTo.IsZero()}, e.state.Clients, w.history, w.extraErr}
 		case errNeedsPast:
-			e.past = &past{admin.Reports{Closed: w.past}, w.extraErr}
+			e.past = &past{admin.Reports{Closed: w.past, Since: w.lacksUpTo, Truncated: !w.lacksUpTo.IsZero()}, w.extraErr}
 		case errNeedsShortages:
 			e.shortages = new(fleet.Shortages)
 		case errNeedsSnapshot:

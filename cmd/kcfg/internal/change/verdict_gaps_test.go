@@ -1,0 +1,47 @@
+package change
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/kcfg-go/kcfg/dynconfig"
+)
+
+func TestVerdictFailsARollbackWhoseNewestClientMayBeMissingFromThePast(t *testing.T) {
+	const truncated = "^4: no client has confirmed the rollback of acks for user alice, and .* too many to keep"
+	for name, tt := range map[string]struct {
+		past []report
+		want string
+	}{
+		"no client is known":        {nil, truncated},
+		"one closed in the gap":     {[]report{producer(running(-4*time.Hour, -3*time.Hour), hasClosed)}, truncated},
+		"one closed after that gap": {[]report{producer(running(-4*time.Hour, -time.Hour), hasClosed)}, succeeds},
+	} {
+		changes := []dynconfig.Override{acks(alice, all, none)}
+		w := world{stored: storing(changes), past: tt.past, lacksUpTo: changedAt.Add(-2 * time.Hour)}
+		assert.Regexp(t, tt.want, w.judge(subjectOf(w.change(changes)), nil), name)
+	}
+}
+
+func TestVerdictTellsAPodFromALaterJobWhateverTheHostsClock(t *testing.T) {
+	for started, want := range map[time.Duration]string{-time.Minute: "^4: .*closed after it got", time.Second: succeeds} {
+		for _, skew := range []time.Duration{-time.Hour, time.Hour} {
+			ended := producer(running(started, 30*time.Second), hasValue, hasClosed)
+			ended.Since, ended.ClosedAt = ended.Since.Add(skew), ended.ClosedAt.Add(skew)
+			changes := []dynconfig.Override{acks(alice, none, all)}
+			w := world{stored: storing(changes), ended: []report{ended}, firstRead: changedAt.Add(time.Minute)}
+			assert.Regexp(t, want, w.judge(subjectOf(w.change(changes)), nil), skew)
+		}
+	}
+}
+
+func TestVerdictKeepsTheWarningOfIncompleteReportsBesideAnother(t *testing.T) {
+	changes := []dynconfig.Override{acks(alice, none, trying(none, 0)), acks(bob, none, all)}
+	changes[1].Key, changes[1].Standing = dynconfig.FetchMinBytes, new("2") // which no client uses
+	w := world{stored: storing(changes), lacksUpTo: readAt}
+	clients := []report{producer(hasValue)}
+	assert.Regexp(t, "^0: no client has confirmed.*; the reports may not reach back", w.judge(subjectOf(w.change(changes)), clients))
+	assert.Regexp(t, "^0: the reports may not reach back", w.judge(subjectOf(w.change(changes[:1])), clients))
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/change"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
@@ -74,7 +75,7 @@ func checkDriftNames(filter *clientFilter, keys []string, selected []snapshot.Cl
 		return nil
 	}
 	if len(selected) == 0 && len(filter.conditions) > 0 {
-		return errNoMatchingClient
+		return change.ErrNoMatchingClient
 	}
 	for _, key := range keys {
 		if slices.ContainsFunc(selected, func(c snapshot.Client) bool { _, isReported := c.Config(key); return isReported }) {

@@ -49,6 +49,11 @@ func TestASearchCombinesListedNamesTagsAndConditions(t *testing.T) {
 		"kgo/v1.23.0":                            billing,
 		"stopped producer":                       "job",
 		"stopped consumer":                       "",
+		"stopped inGroup":                        "",
+		"owned inGroup":                          billing,
+		"billing owned inGroup":                  billing,
+		"durable-writes enable.idempotence":      "",
+		"owned enable.auto.commit":               billing,
 		"stopped and producer":                   "job",
 		"stopped and svc":                        "job",
 		`stopped acks == "1"`:                    "job",
@@ -114,6 +119,22 @@ func TestAViolationCountsForTheOwnerOfTheViolatingClient(t *testing.T) {
 	assert.Contains(t, masked, "payments")
 	assert.NotContains(t, masked, "basket")
 	assert.Contains(t, get(t, h, "/api/applications?q=durable-writes").Body.String(), `"total":1`, "the list shows a masked violation")
+	assert.Contains(t, get(t, h, "/applications?q=durable-writes").Body.String(), ">durable-writes: masked<")
+	assert.Contains(t, get(t, h, "/api/applications?q="+url.QueryEscape(`"durable-writes" in violations`)).Body.String(), `"total":0`)
+}
+
+func TestARulesNameFindsAMaskedViolationOnlyIfTheListShowsIt(t *testing.T) {
+	r := newReport("1", "shop", pushconfig.Producer, map[string]string{"acks": "1"})
+	r.Overrides = []pushconfig.Override{{Key: "acks", Entity: "client-id", Value: "all", State: pushconfig.Applied, InForce: "all", Own: "1"}}
+	stored := admin.Overrides{Header: dynconfig.Header{Version: 1}, All: []dynconfig.Override{newOverride(dynconfig.User("svc").Client("shop"), "acks", "all")}}
+	for severity, want := range map[string]string{"warning": `"total":1`, "info": `"total":0`} {
+		set, err := rules.Parse("rules", `rules: [{name: all-acks, severity: `+severity+`, require: acks == "all"}]`)
+		require.NoError(t, err)
+		reader := &clusterReader{rules: set, teams: []*team{{}}}
+		reader.teams[0].update(admin.Reports{Clients: []admin.ClientReport{r}}, stored, nil, set, time.Now())
+		reader.rebuildModel(t.Context())
+		assert.Contains(t, get(t, newHandler(reader), "/api/applications?q=all-acks").Body.String(), want, severity)
+	}
 }
 
 func TestTheHistoryListsTheChangeWithTheIDFirst(t *testing.T) {
@@ -151,7 +172,10 @@ func TestAJobHasNoCommandThatChangesNothing(t *testing.T) {
 
 	j.job.PollProblem = "its user lacks Read"
 	assert.Contains(t, pageWith(false, acks), "the last run could not poll: its user lacks Read.")
-	assert.NotContains(t, pageWith(false, acks), "--set acks=all")
+	assert.Regexp(t, "(?s)could not poll.*--set acks=all", pageWith(false), "the problem may have passed")
+	assert.Contains(t, j.body("/api/application?id=job"), "--set acks=all")
+	assert.Contains(t, pageWith(true), note)
+	assert.NotContains(t, pageWith(true), "kcfg alter")
 }
 
 func TestABannerNamesItsPrefixAlsoInItsCommands(t *testing.T) {

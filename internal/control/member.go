@@ -7,8 +7,8 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// memberSuffixLength is part of the format of reports.
-const memberSuffixLength = 16
+// MemberSuffixLength is part of the format of reports.
+const MemberSuffixLength = 16
 
 // randomEnding matches the member IDs that are known to end in a UUID. The coordinator of a classic group appends one to
 // the client ID or the group instance ID. In other groups, the whole ID is a UUID in base64.
@@ -20,7 +20,7 @@ func MemberSuffix(memberID string) string {
 	if !randomEnding.MatchString(memberID) {
 		return ""
 	}
-	return memberID[len(memberID)-memberSuffixLength:]
+	return memberID[len(memberID)-MemberSuffixLength:]
 }
 
 // ReportedMemberSuffix returns the random end of a client's member ID, whether or not its report withholds that ID.

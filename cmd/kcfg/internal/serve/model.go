@@ -101,7 +101,7 @@ type ownerView struct {
 }
 
 // newModel builds a model. earlier holds the applications of the previous model, and may be nil.
-func newModel(set *rules.Set, teams []*team, groups []fleet.ConsumerGroup, shortages fleet.Shortages, earlier map[fleet.Key]*fleet.Application) *model {
+func newModel(set *rules.Set, teams []*team, members *fleet.MemberIndex, shortages fleet.Shortages, earlier map[fleet.Key]*fleet.Application) *model {
 	m := &model{ruleSet: set, shortages: shortages, Problems: []string{}, ReadAt: time.Now()}
 	withholdOrigin := originFilter()
 	for _, t := range teams {
@@ -146,7 +146,7 @@ func newModel(set *rules.Set, teams []*team, groups []fleet.ConsumerGroup, short
 	if i := slices.IndexFunc(m.History, func(r historyRow) bool { return r.Key != "" }); i >= 0 {
 		m.ChangedAt = m.History[i].At
 	}
-	m.Groups = fleet.Cover(groups, m.Clients)
+	m.Groups = members.Cover(m.Clients)
 	for i := range m.Groups {
 		m.Members += m.Groups[i].Members
 		m.Reporting += m.Groups[i].Reporting

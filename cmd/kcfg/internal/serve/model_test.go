@@ -123,7 +123,7 @@ func TestTheSearchForAnOwnerFindsOnlyItsClients(t *testing.T) {
 	}
 	all[0].User, all[1].User = "ANONYMOUS", "ANONYMOUS"
 	reader.teams[0].update(admin.Reports{Clients: all}, admin.Overrides{}, nil, reader.rules, time.Now())
-	m := newModel(reader.rules, reader.teams, nil, nil, nil)
+	m := newModel(reader.rules, reader.teams, fleet.NewMemberIndex(nil), nil, nil)
 	require.Len(t, m.Owners, 3)
 	for i, instance := range []string{"1", "2", "3"} { // sorted: "", payments, svc
 		found, err := m.search(httptest.NewRequest(http.MethodGet, "/?q="+url.QueryEscape(m.Owners[i].Search), http.NoBody))

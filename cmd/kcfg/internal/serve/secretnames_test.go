@@ -67,9 +67,10 @@ func TestASecretNameStaysWithheldUntilBrokersDropIt(t *testing.T) {
 		reader.rebuildModel(t.Context())
 		assert.NotContains(t, get(t, newHandler(reader), "/api/groups").Body.String(), "hunter2", suffix)
 	}
-	assert.Equal(t, reader.secrets, reader.secrets.listedIn(reader.groups))
-	dropped := reader.secrets.listedIn([]fleet.ConsumerGroup{groupOf("other", "other")})
-	assert.Zero(t, len(dropped.groups)+len(dropped.clientIDs))
+	reader.secrets.noteGroups(reader.groups)
+	assert.Len(t, reader.secrets.ofGone, 3)
+	reader.secrets.noteGroups([]fleet.ConsumerGroup{groupOf("other", "other")})
+	assert.Empty(t, reader.secrets.ofGone)
 }
 
 func TestGroupsWaitForTheFirstReadOfTheReports(t *testing.T) {

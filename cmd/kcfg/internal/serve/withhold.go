@@ -1,10 +1,8 @@
 package serve
 
 import (
-	"maps"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/internal/control"
@@ -73,95 +71,24 @@ func withholdInReport(r *pushconfig.Report, checkIdentity func(string) sensitive
 	}
 }
 
-// secretNames has the groups and client IDs that brokers list, but that a member's report withholds. A member can know
-// more than the filter, such as that a name repeats its password.
-type secretNames struct{ groups, clientIDs map[string]bool }
-
-// learn returns the names together with those that the clients withhold. Earlier names stay, because a report and the
-// list of members disagree for a while after each restart, and a group outlives its members.
-func (s secretNames) learn(groups []fleet.ConsumerGroup, clients []*fleet.Client) secretNames {
-	next := secretNames{make(map[string]bool), make(map[string]bool)}
-	maps.Copy(next.groups, s.groups)
-	maps.Copy(next.clientIDs, s.clientIDs)
-	members := sync.OnceValue(func() *fleet.MemberIndex { return fleet.NewMemberIndex(groups) })
-	for _, c := range clients {
-		if c.Withheld.Group == "" && c.Withheld.ClientID == "" {
-			continue
-		}
-		m, isMember := members().Find(&c.Report)
-		if isMember && c.Withheld.Group != "" {
-			next.groups[m.Group] = true
-		}
-		if isMember && c.Withheld.ClientID != "" {
-			next.clientIDs[m.ClientID] = true
-		}
-	}
-	return next
-}
-
-// listedIn returns the names that the groups still have, which limits their number.
-func (s secretNames) listedIn(groups []fleet.ConsumerGroup) secretNames {
-	next := secretNames{make(map[string]bool), make(map[string]bool)}
-	for i := range groups {
-		if name := groups[i].Name; s.groups[name] {
-			next.groups[name] = true
-		}
-		for _, m := range groups[i].Described {
-			if s.clientIDs[m.ClientID] {
-				next.clientIDs[m.ClientID] = true
-			}
-		}
-	}
-	return next
-}
-
-// unlinkedReports has the known names of the clients that withhold a password in a name, but match no member ID. The Java
-// reporter and share consumers do not know their member ID, and any other client can have a new one.
-type unlinkedReports struct {
-	hidesGroupOf map[string]bool // by client ID
-	hidesIDIn    map[string]bool // by group, which is "" if the group is withheld too
-}
-
-func findUnlinked(groups []fleet.ConsumerGroup, clients []*fleet.Client) unlinkedReports {
-	u := unlinkedReports{make(map[string]bool), make(map[string]bool)}
-	members := sync.OnceValue(func() *fleet.MemberIndex { return fleet.NewMemberIndex(groups) })
-	for _, c := range clients {
-		hidesID, hidesGroup := c.Withheld.ClientID == pushconfig.RepeatsWithheld, c.Withheld.Group == pushconfig.RepeatsWithheld
-		if !hidesID && !hidesGroup || c.Group == "" && c.Withheld.Group == "" {
-			continue
-		}
-		switch _, isMember := members().Find(&c.Report); {
-		case isMember:
-		case hidesID:
-			u.hidesIDIn[c.Group] = true
-		case c.Withheld.ClientID == "":
-			u.hidesGroupOf[c.ClientID] = true
-		}
-	}
-	return u
-}
-
-// withholdInGroups withholds names in the result of fleet.Cover. If a report fits several members, it withholds the names
-// of all of them.
-func withholdInGroups(groups []fleet.ConsumerGroup, secrets secretNames, unlinked unlinkedReports) {
+// withholdInGroups withholds names in the result of fleet.Cover.
+func withholdInGroups(groups []fleet.ConsumerGroup, secrets nameSet) {
 	for i := range groups {
 		g := &groups[i]
-		isSecret := secrets.groups[g.Name] || slices.ContainsFunc(g.Described, func(m fleet.GroupMember) bool { return unlinked.hidesGroupOf[m.ClientID] })
-		isSecret = withhold(sensitive.CheckIdentity, new(g.Name)) || isSecret
-		hidesAnyID := unlinked.hidesIDIn[g.Name] || isSecret && unlinked.hidesIDIn[""]
+		isSecret := secrets[listedName{group: g.Name}] || sensitive.CheckIdentity(g.Name) != sensitive.NotSensitive
 		for j := range g.Unreported {
 			id := &g.Unreported[j].ClientID
 			repeatsGroup := isSecret && strings.Contains(*id, g.Name) // as Java's default IDs do
-			if hidesAnyID || repeatsGroup || secrets.clientIDs[*id] {
+			if repeatsGroup || secrets[listedName{clientID: *id}] || *id != "" && secrets[listedName{g.Name, *id}] {
 				*id = withheld
 			}
 			withhold(sensitive.CheckName, id)
 		}
+		g.SortUnreported() // the place of a withheld name would show how it starts
 		withhold(sensitive.CheckIdentity, &g.Assignor)
 		if isSecret {
 			g.Name = withheld
 		}
 	}
-	// The place of a withheld name would show how it starts.
 	slices.SortStableFunc(groups, func(a, b fleet.ConsumerGroup) int { return strings.Compare(a.Name, b.Name) })
 }

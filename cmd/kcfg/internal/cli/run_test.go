@@ -23,7 +23,7 @@ const referenceIntro = `# Command reference
 
 This page contains the help of every command. The flags of [kcfg](#kcfg) itself, except for
 the version flag, apply to all commands. Other flags that several commands accept are described once,
-under [Shared flags](#shared-flags). [Overrides](overrides.md#terms) defines the terms, and
+under [Shared flags](#shared-flags). [Concepts](concepts.md#terms) defines the terms, and
 [Authentication](authentication.md) explains how to connect. Files have [size limits](security.md#input-limits).
 `
 

@@ -167,7 +167,7 @@ func (s *Session) reportOverRPC(ctx context.Context, r *pushconfig.Report) (bool
 	return true, nil
 }
 
-// push sends one PushConfig request.
+// push sends one PushConfig request. Pushes use separate connections, so they can overtake each other.
 func (s *Session) push(ctx context.Context, instance string, configs []sensitive.Clean) error {
 	const name = "PushConfig"
 	req := wire.NewPushConfigRequest(s.cfg.Protocol, configs...)

@@ -108,7 +108,7 @@ func (c *aclCluster) checkGrantsIfBrokersDeny(caller string) {
 	c.reset(mayGrant, kadm.NewACLs().Deny("User:*").Operations(kadm.OpDescribe).Topics("_").ResourcePatternType(kadm.ACLPatternPrefixed))
 	assert.Contains(c, c.run(caller, grant+" --if-no-acl deny", 2), "Deny ACL")
 
-	// The wrong answer, and the way back of docs/setup.md.
+	// The wrong answer, and the way back of docs/acls.md.
 	c.reset(mayGrant)
 	c.run(caller, grant+" --if-no-acl allow", 0)
 	c.assertAccess(kafkatest.Alice, "WRITE", "READ")

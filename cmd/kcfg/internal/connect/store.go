@@ -43,6 +43,7 @@ func loadTrustStore(props map[string]string) (*x509.CertPool, error) {
 }
 
 // loadKeyStore returns the client's certificates and keys, or nil if no key store is configured.
+// For a JKS store, ssl.key.password defaults to the store password.
 func loadKeyStore(props map[string]string) ([]tls.Certificate, error) {
 	store, isPEM, err := storeContent(props["ssl.keystore.certificate.chain"]+props["ssl.keystore.key"], props["ssl.keystore.location"])
 	if err != nil || store == nil {

@@ -63,7 +63,7 @@ func (r *tokenRequest) client(cfg *tls.Config) *tokenClient {
 
 func (r *tokenRequest) build(ctx context.Context) (*http.Request, error) {
 	form := url.Values{"grant_type": {clientCredentials}}
-	maps.Copy(form, r.params)
+	maps.Copy(form, r.params) // unlike in Kafka, the scope is always URL-encoded
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, r.url, strings.NewReader(form.Encode()))
 	if err != nil {
 		return nil, err

@@ -19,7 +19,8 @@ func (cr *clusterReader) saveSnapshotsLoop(ctx context.Context, store *snapshot.
 	}
 	repeat(ctx, readInterval, func(context.Context) (slept time.Duration) {
 		var err error
-		// Clients that an incomplete snapshot misses would be shown as new for the rest of the day.
+		// Clients that an incomplete snapshot misses would be shown as new for the rest of the day. A server that starts
+		// during an outage can still save a snapshot that lacks clients, because it does not know how many to expect.
 		if current := cr.latest.Load(); current.complete {
 			err = store.Save(current.snapshot, current.snapshotFile)
 		}

@@ -113,7 +113,8 @@ func mostUnreportedFirst(a, b fleet.ConsumerGroup) int {
 	return b.Members - b.Reporting - a.Members + a.Reporting
 }
 
-// groupMatches searches only the names that the page shows, because a match would reveal a part of any other.
+// groupMatches searches the group's name, and the client IDs and hosts of its members that do not report. It searches only
+// the names that the page shows, because a match would reveal a part of any other.
 func groupMatches(g *fleet.ConsumerGroup, word string) bool {
 	hasWord := func(text string) bool { return strings.Contains(strings.ToLower(text), word) }
 	return hasWord(g.Name) || slices.ContainsFunc(g.Unreported, func(u fleet.UnreportedMembers) bool {

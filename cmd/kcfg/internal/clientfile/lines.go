@@ -10,7 +10,7 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 )
 
-// maxLine bounds the memory for one line of a log.
+// maxLine bounds the memory for one line of a log. A longer line is skipped, or is an error if it starts a configuration.
 const maxLine = 8 << 20
 
 // readLog streams a decoded log through the unwrap, recognize and validate stages.

@@ -34,7 +34,11 @@ func checkPrecedence(c Planned, quotas []Entry) (out plan.Findings) {
 	case c.Then == nil:
 		if c.Now != nil && winner < 0 {
 			for _, q := range displaced(c.Entity, higher, lower) {
-				out.Note(fallbackText(q, covers(q)))
+				if covers(q) {
+					out.Note(fmt.Sprintf("Clients without a more specific quota then get %s.", quotaText(q)))
+				} else {
+					out.NoteRisk(fmt.Sprintf("Some clients then get %s.", quotaText(q)))
+				}
 			}
 		}
 		return out
@@ -55,7 +59,7 @@ func checkPrecedence(c Planned, quotas []Entry) (out plan.Findings) {
 		case quotaValue(q.Value) < quotaValue(c.Then):
 			out.Warn("the new quota hides the tighter " + quotaText(q))
 		case covers(q): // the usual purpose of a more specific quota
-			out.Note(fmt.Sprintf("The new quota replaces %s for these clients.", quotaText(q)))
+			out.NoteRisk(fmt.Sprintf("The new quota replaces %s for these clients.", quotaText(q)))
 		default:
 			out.Warn("the new quota takes precedence over " + quotaText(q) + ", which stops applying to the clients that match both")
 		}
@@ -77,14 +81,6 @@ func displaced(e Entity, higher, lower []Entry) (out []Entry) {
 		}
 	}
 	return out
-}
-
-// fallbackText names a quota that applies after a delete, to all or to some of the entity's clients.
-func fallbackText(q Entry, coversAll bool) string {
-	if coversAll {
-		return fmt.Sprintf("Clients without a more specific quota then get %s.", quotaText(q))
-	}
-	return fmt.Sprintf("Some clients then get %s.", quotaText(q))
 }
 
 func quotaText(q Entry) string { return q.Key + "=" + *q.Value + " of " + q.Entity.Text() }

@@ -60,7 +60,7 @@ func (p *Plan) addedHarm(cluster *Cluster, set *rules.Set, named Findings) (out 
 	for _, found := range withoutRepeats(slices.Collect(maps.Keys(clientCounts))) {
 		text := output.Plural(clientCounts[found], "client") + ", " + found.when + ", " + found.values + " " + found.harm.effect
 		if found.isConfirmed {
-			out.noteRisk("For " + text + ". This is accepted, because the change makes the value of a trial permanent.")
+			out.NoteRisk("For " + text + ". This is accepted, because the change makes the value of a trial permanent.")
 		} else {
 			out.Block(found.harm.guard, "for "+text)
 		}

@@ -132,11 +132,11 @@ func (p *Plan) addFetchWaitNote(cluster *Cluster) {
 	switch {
 	case !isRaised:
 	case len(waits) == 0:
-		p.Findings.noteRisk(text + "5000 ms by default in kgo. No report shows the clients' value.")
+		p.Findings.NoteRisk(text + "5000 ms by default in kgo. No report shows the clients' value.")
 	case slices.Min(waits) == slices.Max(waits):
-		p.Findings.noteRisk(fmt.Sprintf("%s%d ms for %s.", text, waits[0], output.Plural(len(waits), "client")))
+		p.Findings.NoteRisk(fmt.Sprintf("%s%d ms for %s.", text, waits[0], output.Plural(len(waits), "client")))
 	default:
-		p.Findings.noteRisk(fmt.Sprintf("%s%d to %d ms for %s.", text, slices.Min(waits), slices.Max(waits), output.Plural(len(waits), "client")))
+		p.Findings.NoteRisk(fmt.Sprintf("%s%d to %d ms for %s.", text, slices.Min(waits), slices.Max(waits), output.Plural(len(waits), "client")))
 	}
 }
 

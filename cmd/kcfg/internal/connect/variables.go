@@ -26,6 +26,9 @@ const (
 var errNoBroker = errors.New("no broker is named, because a connection flag turns off " + serversVariable + " and " + configVariable +
 	"; add --bootstrap-server, and any other connection flag that the cluster needs")
 
+var errNoBrokerInVariables = errors.New("no broker is named; set " + serversVariable + ", or add bootstrap.servers to the file that " +
+	configVariable + " names")
+
 // ReadVariables takes the connection from the environment, unless a connection flag was given. Flags and variables are
 // never combined, because that could send one cluster's password to another. Call it after the flags are parsed.
 func (f *Flags) ReadVariables() {
@@ -43,11 +46,12 @@ func (f *Flags) ReadVariables() {
 // requireBroker handles settings that name no broker. The default address is meant only for someone who has not chosen
 // a cluster.
 func (f *Flags) requireBroker() error {
-	if f.variables == variablesOff {
+	switch f.variables {
+	case variablesOff:
 		return errNoBroker
-	}
-	if f.variables == variablesUsed {
-		f.servers = defaultServer // a printed command turns the variables off, and so has to name it
+	case variablesUsed:
+		return errNoBrokerInVariables
+	case variablesUnset:
 	}
 	return nil
 }

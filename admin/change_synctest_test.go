@@ -116,7 +116,7 @@ func TestClientsIgnoreAnUncommittedChange(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
 		_, err := c.Admin.AlterOverrides(ctx, admin.Change{}, set(anonymousUser, "fetch.min.bytes", "8"))
-		require.ErrorContains(t, err, "check kcfg history")
+		require.ErrorContains(t, err, `check "kcfg history"`)
 		assert.Equal(t, "5", effective())
 	})
 }

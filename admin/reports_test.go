@@ -176,7 +176,7 @@ func TestMissingTopicsReturnNotSetUpError(t *testing.T) {
 	_, err = a.AlterOverrides(t.Context(), admin.Change{}, admin.Alteration{Entity: dynconfig.User("a"), Delete: []string{dynconfig.Acks}})
 	require.ErrorAs(t, err, &notSetUp)
 	assert.Equal(t, overridesTopic, notSetUp.Topic)
-	require.ErrorContains(t, err, "run kcfg setup")
+	require.ErrorContains(t, err, `run "kcfg setup"`)
 }
 
 func TestReportsThatBrokersCompressAreRead(t *testing.T) {

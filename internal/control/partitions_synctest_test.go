@@ -165,7 +165,7 @@ func TestADuePartitionCheckHidesNoLostOrRepairedTopic(t *testing.T) {
 		require.NoError(c.T, readLater())
 		_, err := kadm.NewClient(c.PlainClient()).DeleteTopic(c.T.Context(), reportsTopic)
 		require.NoError(c.T, err)
-		require.ErrorContains(c.T, readLater(), "run kcfg setup")
+		require.ErrorContains(c.T, readLater(), `run "kcfg setup"`)
 		c.Setup(admin.Setup{})
 		_ = readLater() // it begins with the route that lacks the topic
 		require.NoError(c.T, readLater())

@@ -24,6 +24,13 @@ func (p *planView) completeCommands(c output.Connection) {
 	for i := range p.Findings {
 		p.Findings[i].Text = c.Complete(p.Findings[i].Text)
 	}
+	p.Clients, p.Stopped = slices.Clone(p.Clients), slices.Clone(p.Stopped)
+	for i := range p.Clients {
+		p.Clients[i].Reason = c.CompleteReason(p.Clients[i].Reason)
+	}
+	for i := range p.Stopped {
+		p.Stopped[i].Reason = c.CompleteReason(p.Stopped[i].Reason)
+	}
 }
 
 // brokerSideTable prints the plan of a change that has no overrides.
@@ -51,7 +58,7 @@ func (p *planView) printBrokerSideDone(t *output.Table, likeKafka bool) {
 	if likeKafka {
 		for _, f := range p.Findings {
 			if f.Guard == "" && !f.IsRisk { // a risk is on standard error
-				t.Line("%s", f.Text)
+				t.Line("%s", output.Advice(f.Text))
 			}
 		}
 	}

@@ -229,7 +229,7 @@ func (fx *fixture) recreateOverridesTopic(partitions int32, records int) {
 }
 
 func TestErrorsForACopiedTopicLeadToSetupWhichKeepsTheOverrides(t *testing.T) {
-	const advice = "run kcfg setup, which keeps the copied overrides and their history;"
+	const advice = `run "kcfg setup", which keeps the copied overrides and their history;`
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup", "--interval", "10s")
 		fx.mustRun(splitArgs("alter --user alice --set acks=all --force unknown-target -y")...)
@@ -246,7 +246,7 @@ func TestErrorsForACopiedTopicLeadToSetupWhichKeepsTheOverrides(t *testing.T) {
 		}
 		// A client reads only its own overrides, so one that finds none cannot tell whether the copy has any.
 		var clients []*client.Client
-		for user, want := range map[string]string{"alice": advice, "carol": "run kcfg status first"} {
+		for user, want := range map[string]string{"alice": advice, "carol": `run "kcfg status" first`} {
 			cl, err := client.New(append(fx.clientOpts, kgo.DisableIdempotentWrite()), client.Principal(user))
 			require.NoError(fx, err)
 			fx.Cleanup(cl.Close)
@@ -275,7 +275,7 @@ func TestErrorsForAnIncompleteCopyDoNotPromiseThatSetupKeepsEverything(t *testin
 		assert.Contains(fx, fx.run("status").err, "but only those in partition 0")
 
 		fx.recreateOverridesTopic(1, 1) // only the header
-		assert.Contains(fx, fx.run("status").err, "run kcfg restore FILE to recover lost overrides, or run kcfg setup to start without any")
+		assert.Contains(fx, fx.run("status").err, `run "kcfg restore FILE" to recover lost overrides, or run "kcfg setup" to start without any`)
 		fx.produceReports(newReport("a", func(r *pushconfig.Report) {
 			r.Overrides = []pushconfig.Override{{Key: "acks", Value: "all", State: pushconfig.Applied, InForce: "all", Own: "1"}}
 		}))

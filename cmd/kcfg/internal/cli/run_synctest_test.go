@@ -618,7 +618,7 @@ func TestTheRetentionWarningAdvisesARestoreOnceTheHeaderIsGone(t *testing.T) {
 		defer mirror.Close()
 		key, value := (&dynconfig.Header{Version: 1, Cluster: "other", IntervalMillis: 60_000}).Encode()
 		require.NoError(fx, mirror.ProduceSync(fx.Context(), &kgo.Record{Topic: topic, Key: key, Value: value}).FirstErr())
-		assert.Regexp(fx, "besides, it was set up for another cluster.*kcfg restore FILE.*add"+prefix, warning())
+		assert.Regexp(fx, "besides, it was set up for another cluster.*kcfg restore FILE"+prefix, warning())
 	})
 }
 
@@ -642,7 +642,7 @@ func TestThePrefixVariableIsTheDefaultOfTheFlag(t *testing.T) {
 		const change = "alter --user alice --set acks=all --force unknown-target"
 		assert.Contains(t, fx.mustRunLine(change+" --dry-run -o yaml"), `topicsPrefix: "shop."`)
 		assert.Regexp(t, `(?s)Topics prefix: shop\..*kcfg undo \d+ --topics-prefix shop\.`, fx.mustRunLine(change+" --yes"))
-		assert.Contains(t, fx.runLine("undo --user alice --yes").err, "--topics-prefix=shop.")
+		assert.Contains(t, fx.runLine("undo --user alice --yes").err, "--topics-prefix shop.")
 		fx.mustRun("setup", "--topics-prefix", "other.")
 		assert.NotNil(t, fx.kfake.TopicInfo("other._kcfg_clients"))
 		fx.Setenv("KCFG_TOPICS_PREFIX", "\n")

@@ -74,3 +74,16 @@ func TestServeWaitsForAnUnreachableBroker(t *testing.T) {
 	stop()
 	assert.Equal(t, exitOK, <-code)
 }
+
+func TestServeLogsCommandsWithTheirPrefixAndTheConnection(t *testing.T) {
+	_, addr, _ := startBroker(t, "--port", "0")
+	ctx, stop := context.WithCancel(t.Context())
+	out, log := make(outputChan, 100), make(outputChan, 100)
+	code := make(chan int, 1)
+	go func() {
+		code <- Run(ctx, out, log, []string{"serve", "--listen", "127.0.0.1:0", "--topics-prefix", "team.", "--bootstrap-server", addr})
+	}()
+	assert.Contains(t, <-log, `Run "kcfg setup --topics-prefix team. --bootstrap-server `+addr+`"`)
+	stop()
+	assert.Equal(t, exitOK, <-code)
+}

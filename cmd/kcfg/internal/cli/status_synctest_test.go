@@ -426,7 +426,7 @@ func TestStatusNamesTheErrorOfAConfiguredTimeoutThatAnOverrideHadReplaced(t *tes
 
 func TestTheErrorOfANewClusterStartsWithSetup(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
-		assert.Regexp(fx, `not authorized; run kcfg setup if this is a new cluster\..*kcfg restore`, fx.run("status").err)
+		assert.Regexp(fx, `not authorized; run "kcfg setup" if this is a new cluster\..*kcfg restore`, fx.run("status").err)
 	})
 }
 

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -10,9 +9,9 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/change"
 )
 
-// suspensionText returns the notice that says who suspended the overrides, when and why.
-func suspensionText(s *admin.Suspension) string {
-	return fmt.Sprintf(`Overrides are suspended as of %s by %s (%s). Clients that have polled since then use their configured values until you run "kcfg resume".`,
+// printSuspension prints the notice that says who suspended the overrides, when and why.
+func printSuspension(printf func(format string, args ...any), s *admin.Suspension) {
+	printf(`Overrides are suspended as of %s by %s (%s). Clients that have polled since then use their configured values until you run "kcfg resume".`,
 		formatTime(s.At), cmp.Or(s.By, "an unknown user"), cmp.Or(s.Reason, "no reason was given"))
 }
 

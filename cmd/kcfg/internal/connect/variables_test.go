@@ -8,6 +8,8 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 )
 
 // flagsWithVariables parses a command line in a directory that has a few files.
@@ -40,7 +42,6 @@ func TestVariablesApplyOnlyWithoutConnectionFlags(t *testing.T) {
 		{"env:1\n", "", "", "env:1", false, "--bootstrap-server env:1"},
 		{"", "prod", "", "prod:1", true, "--command-config prod"},
 		{"env:1", "prod", "", "env:1", true, "--bootstrap-server env:1 --command-config prod"},
-		{"", "login", "", defaultServer, true, "--bootstrap-server localhost:9092 --command-config login"},
 		{"env:1", "prod", "--bootstrap-server flag:1", "flag:1", false, "--bootstrap-server flag:1"},
 		{"env:1", "prod", "--command-config test", "test:1", false, "--command-config test"},
 	} {
@@ -62,6 +63,15 @@ func TestAFlagThatLeavesNoBrokerIsAnError(t *testing.T) {
 	}
 }
 
+func TestVariablesThatNameNoBrokerAreAnError(t *testing.T) {
+	for _, servers := range []string{"", ","} {
+		_, err := flagsWithVariables(t, servers, "login", "").Options()
+		require.ErrorIs(t, err, errNoBrokerInVariables, servers)
+		_, err = flagsWithVariables(t, servers, "login", "").RenewingOptions()
+		require.ErrorIs(t, err, errNoBrokerInVariables, servers)
+	}
+}
+
 func TestEveryConnectionFlagTurnsOffTheVariablesAndIsRepeated(t *testing.T) {
 	fs := pflag.NewFlagSet("", pflag.ContinueOnError)
 	AddFlags(fs)
@@ -70,6 +80,8 @@ func TestEveryConnectionFlagTurnsOffTheVariablesAndIsRepeated(t *testing.T) {
 		require.Len(t, f.Args(), 1, flag.Name)
 		assert.Equal(t, "--"+flag.Name, strings.Fields(f.Args()[0])[0])
 		assert.Equal(t, variablesOff, f.variables, flag.Name)
+		command := "kcfg status " + f.Args()[0]
+		assert.Equal(t, command, output.Connection{"--topics-prefix a."}.Command(command), "it may be for another cluster")
 	})
 }
 

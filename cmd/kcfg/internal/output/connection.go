@@ -1,69 +1,91 @@
 package output
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 )
 
 // Connection holds the flags with which the running command has selected its cluster and topics, each quoted as by
 // Flag. A suggested command repeats them, because it would otherwise act on another cluster.
 //
-// Messages need not know the flags. Errors, warnings and the lines of a Table pass through Complete.
+// Only text that kcfg has written gets the flags: a format, an error or an Advice. Where an error or an Advice repeats
+// the text of a client or an operator, it passes that text through Quote, which hides any command in it.
 type Connection []string
+
+// Advice is text that kcfg has written, and that can suggest commands.
+type Advice string
+
+// Reason is a client's reason for the state of an override. It can suggest only the command for a KIP-848 group.
+type Reason string
 
 // subcommand matches the start of each command that can connect to a cluster.
 const subcommand = `kcfg (?:acls|alter|apply|check|clients|confirm|describe|drift|export|history|restore|resume|serve|setup|show|status|suspend|undo)\b`
 
-// shellQuoted matches what Shell writes for a word with special characters.
-const shellQuoted = `'[^'\n]*'|\\'`
-
+// The group of each pattern for a command is the command. None matches inside a Go string.
 var (
-	suggestion = regexp.MustCompile(`(?m)` + strings.Join([]string{
-		`^ +(?P<line>` + subcommand + `.*)$`,
-		`"(?P<quoted>` + subcommand + `(?:` + shellQuoted + `|[^"'\n])*)"`,
-		`\b(?:[Rr]un|check|with) (?P<bare>` + subcommand + `(?: FILE| --topics-prefix [\w.-]+| --[a-z-]+)*)`,
-		`\((?:[^()\n]|\([^()\n]*\))*\)`,
-	}, "|"))
-	quotedWords = regexp.MustCompile(shellQuoted)
+	quotedCommand   = regexp.MustCompile(`(?m)(?:^|[ (])"(` + subcommand + `(?: [\w.=%-]+)*)"`)
+	indentedCommand = regexp.MustCompile(`(?m)^ +(` + subcommand + `.*)$`)
+	groupCommand    = regexp.MustCompile(` "(kcfg alter --group [\w.-]+ --set consumer\.[a-z.]+=\w+)"`)
+
+	shellQuoted    = regexp.MustCompile(`'[^']*'|\\'`)
+	connectionFlag = regexp.MustCompile(`^--(?:bootstrap-server|command-config|tls|sasl)\b`)
 )
 
-// Complete adds the flags to each kcfg command that a message suggests. It finds a command
-//   - in double quotes, as in: run "kcfg status --watch" to wait
-//   - alone on an indented line
-//   - after "run", "check" or "with", which is how the library's errors write it.
-//
-// It leaves text in parentheses alone, because messages quote an operator's reason in that way.
+// Sprintf is like fmt.Sprintf, but completes the commands in the format, and in each argument that is an error, an
+// Advice or a Reason. Every other argument stays as it is.
+func (c Connection) Sprintf(format string, args ...any) string {
+	args = slices.Clone(args)
+	for i, arg := range args {
+		switch arg := arg.(type) {
+		case error:
+			args[i] = c.Complete(arg.Error())
+		case Advice:
+			args[i] = c.Complete(string(arg))
+		case Reason:
+			args[i] = c.CompleteReason(string(arg))
+		}
+	}
+	var escaped Connection // a file's name can contain a percent sign
+	for _, flag := range c {
+		escaped = append(escaped, strings.ReplaceAll(flag, "%", "%%"))
+	}
+	return fmt.Sprintf(escaped.Complete(format), args...)
+}
+
+// Complete adds the flags to the commands in a message that kcfg has written. Such a command is alone on an indented
+// line, or has only plain words and is in double quotes, as in: run "kcfg status --watch" to wait.
 func (c Connection) Complete(message string) string {
-	if len(c) == 0 || !strings.Contains(message, "kcfg ") {
-		return message
+	return c.completeEach(indentedCommand, c.completeEach(quotedCommand, message))
+}
+
+// CompleteReason adds the flags to the one command that a Reason can suggest.
+func (c Connection) CompleteReason(reason string) string { return c.completeEach(groupCommand, reason) }
+
+func (c Connection) completeEach(pattern *regexp.Regexp, text string) string {
+	if len(c) == 0 || !strings.Contains(text, "kcfg ") {
+		return text
 	}
 	var b strings.Builder
 	copied := 0
-	for _, match := range suggestion.FindAllStringSubmatchIndex(message, -1) {
-		for group, form := range suggestion.SubexpNames() {
-			start, end := match[2*group], match[2*group+1]
-			if form == "" || start < 0 {
-				continue
-			}
-			command := c.Command(message[start:end])
-			if form == "bare" && command != message[start:end] { // show where the longer command ends
-				command = `"` + command + `"`
-			}
-			b.WriteString(message[copied:start] + command)
-			copied = end
-		}
+	for _, match := range pattern.FindAllStringSubmatchIndex(text, -1) {
+		start, end := match[2], match[3]
+		b.WriteString(text[copied:start] + c.Command(text[start:end]))
+		copied = end
 	}
-	return b.String() + message[copied:]
+	return b.String() + text[copied:]
 }
 
-// Command adds the flags that a kcfg command lacks. A command that only prints its help needs none.
+// Command adds the flags that a kcfg command lacks. A command with a connection flag gets none, because it may be for
+// another cluster. Neither does a command that only prints its help.
 func (c Connection) Command(command string) string {
 	var given []string
-	for word := range strings.FieldsSeq(quotedWords.ReplaceAllString(command, "VALUE")) {
+	for word := range strings.FieldsSeq(shellQuoted.ReplaceAllString(command, "VALUE")) {
 		given = append(given, flagName(word))
 	}
-	if command == "" || slices.Contains(given, "--help") {
+	if command == "" || slices.Contains(given, "--help") || slices.ContainsFunc(given, connectionFlag.MatchString) {
 		return command
 	}
 	words := []string{command}
@@ -81,4 +103,17 @@ func flagName(flag string) string {
 		return flag[:end]
 	}
 	return flag
+}
+
+// QuoteReason returns a Reason for use in an Advice. It quotes a reason that has any command but the one for a group.
+func QuoteReason(reason string) string {
+	if hasCommand(groupCommand.ReplaceAllString(reason, "")) {
+		return strconv.Quote(reason)
+	}
+	return reason
+}
+
+// hasCommand reports whether Complete would find a command in text.
+func hasCommand(text string) bool {
+	return strings.Contains(text, "kcfg ") && (quotedCommand.MatchString(text) || indentedCommand.MatchString(text))
 }

@@ -1,6 +1,8 @@
 package output
 
 import (
+	"errors"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -11,42 +13,67 @@ import (
 var testConnection = Connection{"--bootstrap-server b:1", "--tls", "--topics-prefix a."}
 
 func TestCompleteAddsTheFlagsToEachSuggestedCommand(t *testing.T) {
-	// In each message, + stands for all flags, and ^ for those without the prefix. Only the result has ~, a double quote.
+	// In each message, + stands for all flags, and ^ for those without the prefix.
 	for _, message := range []string{
 		`run "kcfg status --watch+" to wait, or "kcfg undo 2+".`,
 		"to end it, run:\n  kcfg alter --user a --delete acks+\nor\n    kcfg suspend+",
 		`run "kcfg undo 2 --topics-prefix other.^"`,
 		"  kcfg undo 2 --topics-prefix=a.^",
-		`run "kcfg alter --user 'a" --tls '\''b'+" now`,
-		`  kcfg alter --user '"kcfg status" (a'+`,
-		`(a reason) and then "kcfg resume+" (later)`,
-		`run ~kcfg restore FILE+~ to recover, or run ~kcfg setup+~, or check ~kcfg history+~`,
-		`Run ~kcfg setup --topics-prefix b.^~ first`,
+		`  kcfg alter --user 'a --tls '\''b'+`,
+		`"kcfg resume+" (see "kcfg show CLIENT-ID+")`,
 
-		`run "kcfg alter --help" for usage, or "kcfg rules", or see kcfg acls --help`,
-		`made by alice (run kcfg undo, or "kcfg suspend" (all) if it fails).`,
-		`kcfg cannot check the kcfg topics with kcfg applying it`,
+		`run "kcfg alter --help" for usage, or "kcfg rules", or run kcfg undo 7`,
+		"run \"kcfg status --tls\", or:\n  kcfg status --bootstrap-server staging:9092",
 	} {
-		given := strings.NewReplacer("+", "", "^", "", "~", "").Replace(message)
-		want := strings.NewReplacer("+", " --bootstrap-server b:1 --tls --topics-prefix a.", "^", " --bootstrap-server b:1 --tls", "~", `"`).Replace(message)
+		given := strings.NewReplacer("+", "", "^", "").Replace(message)
+		want := strings.NewReplacer("+", " --bootstrap-server b:1 --tls --topics-prefix a.", "^", " --bootstrap-server b:1 --tls").Replace(message)
 		assert.Equal(t, want, testConnection.Complete(given))
 		assert.Equal(t, want, testConnection.Complete(want), "a second time")
 		assert.Equal(t, given, Connection(nil).Complete(given))
 	}
 }
 
-func TestATableCompletesAdviceButNotData(t *testing.T) {
-	const text = `run "kcfg status"`
+const groupReason = `run "kcfg alter --group g --set consumer.session.timeout.ms=60000" with a value`
+
+func TestATableCompletesOnlyTheTextOfKcfg(t *testing.T) {
+	const text, flag = `run "kcfg status"`, "--tls-ca 100%d"
 	var out strings.Builder
-	require.NoError(t, Printer{Out: &out, Format: "table", Connection: Connection{"--tls"}}.Print(nil, func(t *Table) {
-		t.Line("%s", text)
-		t.Row(Advice(text))
+	require.NoError(t, Printer{Out: &out, Format: "table", Connection: Connection{flag}}.Print(nil, func(t *Table) {
+		t.Line(text)
+		t.Line("%s", Advice(text))
+		t.Line("%v", errors.New(text))
 		t.Command("kcfg status")
+
 		t.Verbatim(text)
+		t.Line("%s", text)
+		t.Line("%s", Reason(text))
 		t.Row(text)
 		t.Row(Long(text))
+		t.Row(Reason(text))
+
+		t.Line("%s", Reason(groupReason))
+		t.Row(Reason(groupReason))
 	}))
-	assert.Equal(t, strings.Repeat(`run "kcfg status --tls"`+"\n", 2)+"  kcfg status --tls\n"+strings.Repeat(text+"\n", 3), out.String())
+	want := strings.Repeat(`run "kcfg status `+flag+"\"\n", 3) + "  kcfg status " + flag + "\n" + strings.Repeat(text+"\n", 6) +
+		strings.Repeat(strings.Replace(groupReason, "60000", "60000 "+flag, 1)+"\n", 2)
+	assert.Equal(t, want, out.String())
+}
+
+func FuzzQuoteHidesCommands(f *testing.F) {
+	for _, text := range []string{`run "kcfg status"`, `a  "kcfg status`, "a\n  kcfg suspend", `("kcfg undo 7")`, "kcfg status", "kcfg status ", groupReason} {
+		f.Add(text)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		message := "client " + Quote(text) + `; run "kcfg show`
+		assert.Equal(t, message+` --tls"`, Connection{"--tls"}.Complete(message+`"`))
+	})
+}
+
+func TestQuoteReasonLeavesOnlyTheCommandForAGroup(t *testing.T) {
+	assert.Equal(t, groupReason, QuoteReason(groupReason))
+	for _, reason := range []string{`run "kcfg suspend"`, groupReason + "\n  kcfg suspend"} {
+		assert.Equal(t, strconv.Quote(reason), QuoteReason(reason))
+	}
 }
 
 func TestMarkedQuotesOnlyTheValue(t *testing.T) {

@@ -186,13 +186,10 @@ type Word string
 // Long is a cell with free text, which Row truncates at maxLine instead of maxName.
 type Long string
 
-// Advice is like Long, for text that can suggest a command.
-type Advice string
-
 // Header prints the names of columns.
 func (t *Table) Header(names ...string) { _, _ = fmt.Fprintln(t.writer, strings.Join(names, "\t")) }
 
-// Row prints one row. Every cell except a Word is truncated and passed through Quote. An empty cell or a nil
+// Row prints one row. Every cell except a Word is truncated, and quoted if necessary. An empty cell or a nil
 // *string is shown as -, and a pointer to an empty string as "".
 func (t *Table) Row(cells ...any) {
 	texts := make([]string, len(cells))
@@ -202,15 +199,15 @@ func (t *Table) Row(cells ...any) {
 			texts[i] = string(c)
 		case Long:
 			if c != "" {
-				texts[i] = Quote(Truncate(string(c), maxLine))
+				texts[i] = quoteCell(Truncate(string(c), maxLine))
 			}
-		case Advice:
+		case Reason:
 			if c != "" {
-				texts[i] = Quote(t.connection.Complete(Truncate(string(c), maxLine)))
+				texts[i] = quoteCell(t.connection.CompleteReason(Truncate(string(c), maxLine)))
 			}
 		case *string:
 			if c != nil {
-				texts[i] = Quote(Truncate(*c, maxName))
+				texts[i] = quoteCell(Truncate(*c, maxName))
 			}
 		default:
 			s, isString := c.(string)
@@ -218,7 +215,7 @@ func (t *Table) Row(cells ...any) {
 				s = fmt.Sprint(c)
 			}
 			if s != "" {
-				texts[i] = Quote(Truncate(s, maxName))
+				texts[i] = quoteCell(Truncate(s, maxName))
 			}
 		}
 		if texts[i] == "" {
@@ -235,9 +232,9 @@ const (
 	maxLine = 4096
 )
 
-// Line prints a line of text, and completes the commands that it suggests.
+// Line prints a line of text, which it formats with Connection.Sprintf.
 func (t *Table) Line(format string, args ...any) {
-	t.Verbatim(t.connection.Complete(Truncate(fmt.Sprintf(format, args...), maxLine)))
+	t.Verbatim(Truncate(t.connection.Sprintf(format, args...), maxLine))
 }
 
 // Command prints a suggested command on a line of its own, however long it is.
@@ -247,7 +244,7 @@ func (t *Table) Command(command string) { t.Verbatim("  " + t.connection.Command
 func (t *Table) Verbatim(line string) { _, _ = fmt.Fprintln(t.writer, escape(line, "", goEscape)) }
 
 // Marked returns a cell with a value as Row shows it, followed by a mark such as [inherited].
-func Marked(value, mark string) Word { return Word(Quote(Truncate(value, maxLine)) + " " + mark) }
+func Marked(value, mark string) Word { return Word(quoteCell(Truncate(value, maxLine)) + " " + mark) }
 
 // JoinTruncated joins the first ten names with commas, and says how many more there are.
 func JoinTruncated(names []string) string {

@@ -34,15 +34,15 @@ func ReportsWarning(ctx context.Context, cl kmsg.Requestor, prefix string) strin
 		return ""
 	}
 	return fmt.Sprintf(`topic %s has min.insync.replicas=%d, so clients cannot report a failing override while replicas are missing; `+
-		`run "kcfg setup%s" with your usual flags to lower it`, topic, needed, prefixFlag(prefix))
+		`%s with your usual flags to lower it`, topic, needed, withPrefix(`run "kcfg setup"`, prefix))
 }
 
-// prefixFlag returns what a suggested command needs to select the topics with a prefix.
-func prefixFlag(prefix string) string {
+// withPrefix makes the commands in a message select the topics with a prefix.
+func withPrefix(message, prefix string) string {
 	if prefix == "" {
-		return ""
+		return message
 	}
-	return " --topics-prefix " + output.Shell(prefix)
+	return output.Connection{output.Flag("topics-prefix", prefix)}.Complete(message)
 }
 
 // OverridesWarning returns a warning if too few replicas are in sync to change an override, or else "".
@@ -226,7 +226,7 @@ func RetentionWarning(ctx context.Context, cl *kgo.Client, adm *admin.Client, pr
 		_, readErr = adm.Overrides(ctx)
 	}
 	return fmt.Sprintf("topic %s has cleanup.policy=%s, so the brokers delete old overrides; %s (docs/recovery.md#overrides-have-expired)",
-		topic, output.Quote(policy), retentionAdvice(readErr, prefix))
+		topic, output.Quote(policy), withPrefix(retentionAdvice(readErr), prefix))
 }
 
 // TopicConfigs returns a topic's values in lower case, by key. The result is empty if the request fails.
@@ -242,20 +242,16 @@ func TopicConfigs(ctx context.Context, cl *kgo.Client, topic string) map[string]
 
 // retentionAdvice returns the advice for the result of reading the overrides. Without the header, running clients still have their
 // overrides, and setup would make them drop those.
-func retentionAdvice(readErr error, prefix string) string {
-	flag := prefixFlag(prefix)
+func retentionAdvice(readErr error) string {
 	switch notSetUp, ok := errors.AsType[*cfgerrors.NotSetUpError](readErr); {
 	case ok && notSetUp.NoHeader: // a topic that the operator may not describe is not set up either
-		return `this cluster's header is gone, so first run "kcfg restore FILE` + flag + `" with an export, which keeps running clients on their overrides`
+		return `this cluster's header is gone, so first run "kcfg restore FILE" with an export, which keeps running clients on their overrides`
 	case ok && !notSetUp.Missing: // it was mirrored or recreated, and the reason ends with the advice
-		if flag != "" {
-			flag = "; add" + flag + " to each command"
-		}
-		return "besides, " + notSetUp.Reason + flag
+		return "besides, " + notSetUp.Reason
 	case readErr != nil:
 		return "the next step depends on whether the topic still has its header"
 	}
-	return `run "kcfg setup` + flag + `" with your usual flags, and then apply an export if overrides have expired`
+	return `run "kcfg setup" with your usual flags, and then apply an export if overrides have expired`
 }
 
 // isLimit reports whether a value of retention.ms or retention.bytes limits anything. Both a negative number and

@@ -179,7 +179,7 @@ func TestAJobHasNoCommandThatChangesNothing(t *testing.T) {
 }
 
 func TestABannerNamesItsPrefixAlsoInItsCommands(t *testing.T) {
-	notSetUp := &cfgerrors.NotSetUpError{Topic: "_kcfg_clients", Reason: "not found; run kcfg setup if this is a new cluster"}
+	notSetUp := &cfgerrors.NotSetUpError{Topic: "_kcfg_clients", Reason: `not found; run "kcfg setup" if this is a new cluster`}
 	for broken, want := range []string{"Topics without a prefix: ", "Topics prefix &#34;team-b.&#34;: "} {
 		reader := &clusterReader{rules: builtInRules(t), teams: []*team{{}, {prefix: "team-b."}}}
 		reader.teams[broken].update(admin.Reports{}, admin.Overrides{}, notSetUp, reader.rules, time.Now())
@@ -187,7 +187,7 @@ func TestABannerNamesItsPrefixAlsoInItsCommands(t *testing.T) {
 		reader.rebuildModel(t.Context())
 		page := get(t, newHandler(reader), "/").Body.String()
 		assert.Contains(t, page, want+"The kcfg topics are not set up")
-		commands := regexp.MustCompile(`kcfg (?:setup|restore)( --topics-prefix team-b\.)?`).FindAllStringSubmatch(page+reader.latest.Load().Problems[0], -1)
+		commands := regexp.MustCompile(`kcfg (?:setup|restore FILE)( --topics-prefix team-b\.)?`).FindAllStringSubmatch(page+reader.latest.Load().Problems[0], -1)
 		require.Len(t, commands, 7)
 		for _, command := range commands {
 			assert.Equal(t, broken == 1, command[1] != "", command[0])

@@ -53,7 +53,7 @@ func (m *model) lostOverrides() (rows []lostRow) {
 }
 
 func (l *loss) String() string {
-	return "Overrides are lost. " + l.Cause + " Restore them from an export: " + l.Command
+	return "Overrides are lost. " + l.Cause + ` Restore them from an export: "` + l.Command + `"`
 }
 
 // isTotal reports whether there is a loss, and no override has been stored since. No other command may then precede the

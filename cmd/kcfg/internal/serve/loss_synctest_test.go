@@ -83,7 +83,7 @@ func TestALostOverridesTopicIsReportedUntilOverridesAreWritten(t *testing.T) {
 					assert.Contains(t, got, `kcfg_overrides_topic_lost{topics_prefix=""} 1`)
 					assert.Contains(t, got, "kcfg restore FILE")
 					assert.Contains(t, got, "acks=all")
-					assert.NotRegexp(t, "Removed|[Rr]un kcfg setup", got)
+					assert.NotRegexp(t, "Removed|[Rr]un [^ ]*kcfg setup", got)
 				}
 				time.Sleep(30 * time.Second)
 				assert.Contains(t, read(), "kcfg restore FILE")

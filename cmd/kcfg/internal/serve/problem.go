@@ -8,7 +8,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -47,9 +46,6 @@ func (p *problem) afterRead(err error, subject string, now time.Time) *problem {
 	return &problem{Text: explain(err, subject), Since: now, Detail: detail, lacksTopic: isNotSetUp && !control.IsIllegalPrefix(err)}
 }
 
-// topicsCommand matches the commands that advice names, and that act on the topics of one prefix.
-var topicsCommand = regexp.MustCompile(`\bkcfg (?:setup|restore|status)\b`)
-
 // forPrefix returns the problem as one of the topics with a prefix. Errors and advice know only the plain commands, which
 // would act on other topics. isOnly is set if no other prefix is served.
 func (p *problem) forPrefix(prefix string, isOnly bool) *problem {
@@ -57,9 +53,9 @@ func (p *problem) forPrefix(prefix string, isOnly bool) *problem {
 	named.prefix = prefix
 	switch {
 	case prefix != "":
-		addFlag := func(command string) string { return command + " " + output.Flag("topics-prefix", prefix) }
-		named.Text = "Topics prefix " + strconv.Quote(prefix) + ": " + topicsCommand.ReplaceAllStringFunc(p.Text, addFlag)
-		named.Detail = topicsCommand.ReplaceAllStringFunc(p.Detail, addFlag)
+		flags := output.Connection{output.Flag("topics-prefix", prefix)}
+		named.Text = "Topics prefix " + strconv.Quote(prefix) + ": " + flags.Complete(p.Text)
+		named.Detail = flags.Complete(p.Detail)
 	case !isOnly:
 		named.Text = "Topics without a prefix: " + p.Text
 	}
@@ -89,12 +85,12 @@ func explain(err error, subject string) string {
 	case hasErrorType[*tls.CertificateVerificationError](err) || isNet && op.Op == "remote error":
 		return "A certificate has expired or is not trusted. Check the broker, client and CA certificates; kcfg reloads its files automatically."
 	case errors.Is(err, cfgerrors.ErrUnsupported):
-		return "The kcfg topics are not set up. Run kcfg setup to create them, but clients then drop every override that was set over the RPCs."
+		return `The kcfg topics are not set up. Run "kcfg setup" to create them, but clients then drop every override that was set over the RPCs.`
 	case control.IsIllegalPrefix(err):
 		return "The topics prefix makes a topic name illegal. Restart kcfg serve with a corrected --topics-prefix."
 	case hasErrorType[*cfgerrors.NotSetUpError](err):
-		return "The kcfg topics are not set up, or access to them is denied. Run kcfg setup on a new cluster, or check the ACLs. " +
-			"If overrides were lost, run kcfg restore first."
+		return `The kcfg topics are not set up, or access to them is denied. Run "kcfg setup" on a new cluster, or check the ACLs. ` +
+			`If overrides were lost, run "kcfg restore FILE" first.`
 	case hasErrorType[*cfgerrors.AuthorizationError](err) || hasErrorType[*kadm.AuthError](err):
 		return "kcfg is not authorized to read " + subject + ". To grant the required ACLs, see kcfg acls --help."
 	case errors.Is(err, control.ErrNoBroker) && connect.Unreachable(err):

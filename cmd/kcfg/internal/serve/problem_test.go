@@ -27,7 +27,7 @@ func TestEveryPageShowsProblemsAndSuspensions(t *testing.T) {
 		kerr.LeaderNotAvailable:                        "A broker is down",
 		kerr.FencedLeaderEpoch:                         "has a new leader",
 		kerr.UnknownLeaderEpoch:                        "has a new leader",
-		new(cfgerrors.NotSetUpError):                   "Run kcfg setup",
+		new(cfgerrors.NotSetUpError):                   "Run &#34;kcfg setup&#34;",
 		&connect.CredentialsError{}:                    "cannot obtain a token",
 		&tls.CertificateVerificationError{Err: io.EOF}: "A certificate",
 	} {

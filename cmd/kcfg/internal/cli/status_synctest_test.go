@@ -897,7 +897,9 @@ func TestAnOverdueReportIsFailingUntilAnotherClientSucceeds(t *testing.T) {
 		assert.Contains(fx, r.out, missingReplicas+overdue)
 		assert.Regexp(fx, `"overdueClients": 1,\s+"overdueMs": 200\d{3}\b`, fx.runLine("status -o json").out)
 
-		fx.produceReports(producerReport("replacement", withAcksAll("")))
+		replacement := producerReport("replacement", withAcksAll(""))
+		replacement.Host = "host-2" // on the same host, it would show that the trial has lost a client
+		fx.produceReports(replacement)
 		for _, command := range []string{"status", "status --watch"} {
 			assert.Contains(fx, fx.mustRunLine(command), "applied by 1 of 2 clients; 1 silent"+overdue)
 		}

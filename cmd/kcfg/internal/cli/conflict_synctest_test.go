@@ -34,6 +34,7 @@ func TestApplySkipsAnEntryThatConflictsWithAChangeByHand(t *testing.T) {
 		"an undone trial after its end": {[]string{"value: 3", timedTrial + "6m", undoStep}, "value: 9", "3"},
 		"the first of two undos":        {[]string{"value: 3", setByHand + "7", setByHand + "9", "undo LAST -y", "undo LAST -y"}, "value: 9", "3"},
 		"an undo before a trial":        {[]string{"value: 3", setByHand + "8", undoStep, timedTrial + "4m"}, "value: 8", "3"},
+		"an undo back to a hotfix":      {[]string{"value: 3", setByHand + "7", setByHand + "9", undoStep}, "value: 9", "7"},
 		"an undo on top of a hotfix":    {[]string{"value: 3", setByHand + "7", setByHand + "9", undoStep, "value: 7"}, "value: 9", "7"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -44,7 +45,10 @@ func TestApplySkipsAnEntryThatConflictsWithAChangeByHand(t *testing.T) {
 					r := fx.runLine(merge(tt.last) + flags)
 					assert.Equal(fx, exitFailed, r.code, r.out+r.err)
 					assert.Regexp(fx, `changed by hand at 2000\S+ \(by oncall\S*: incident\), so the file's edit is skipped`, r.out)
-					assert.Regexp(fx, `a file that agrees.*"kcfg alter".*--overwrite reverts every change by hand`, r.err)
+					assert.Regexp(fx, `"kcfg alter".*--overwrite reverts every change by hand`, r.err)
+					isUndo := strings.Contains(name, "undo")
+					assert.Equal(fx, !isUndo, strings.Contains(r.err, "a file that agrees"), r.err)
+					assert.Equal(fx, isUndo, strings.Contains(r.out, "what it undid until 2000-01-31T"), r.out)
 					assert.NotContains(fx, r.out, "nothing to change")
 				}
 				assert.Equal(fx, tt.want, fx.storedSetting())
@@ -60,14 +64,15 @@ func TestOnlyValuesConflict(t *testing.T) {
 		want    string
 		differs bool
 	}{
-		"a new fallback":           {[]string{"value: 3", setByHand + "7", "value: 3, fallback: 2"}, "7", true},
-		"an old fallback":          {[]string{"value: 3, fallback: 2", setByHand + "7", "value: 7, fallback: 2"}, "7", false},
-		"that beneath a trial":     {[]string{"value: 3, fallback: 2", setByHand + "7", canary, "value: 7, fallback: 2"}, "7 9@20", true},
-		"a larger canary":          {[]string{canary, halfEntry, halfEntry}, "9@20", false},
-		"narrowed before":          {[]string{setByHand + "9 --percent 30", canary, halfEntry, halfEntry}, "9@20", false},
-		"narrowed afterwards":      {[]string{setByHand + "9 --percent 30", halfEntry, canary, halfEntry}, "9@20", false},
-		"the entry is edited":      {[]string{canary, halfEntry, "trial: {value: 9, percent: 10}"}, "9@10", false},
-		"a file's trial, narrowed": {[]string{halfEntry, canary, halfEntry}, "9@20", true},
+		"a new fallback":            {[]string{"value: 3", setByHand + "7", "value: 3, fallback: 2"}, "7", true},
+		"an old fallback":           {[]string{"value: 3, fallback: 2", setByHand + "7", "value: 7, fallback: 2"}, "7", false},
+		"that beneath a trial":      {[]string{"value: 3, fallback: 2", setByHand + "7", canary, "value: 7, fallback: 2"}, "7 9@20", true},
+		"a value that was set back": {[]string{"value: 3", setByHand + "7", setByHand + "3", "value: 7"}, "7", false},
+		"a larger canary":           {[]string{canary, halfEntry, halfEntry}, "9@20", false},
+		"narrowed before":           {[]string{setByHand + "9 --percent 30", canary, halfEntry, halfEntry}, "9@20", false},
+		"narrowed afterwards":       {[]string{setByHand + "9 --percent 30", halfEntry, canary, halfEntry}, "9@20", false},
+		"the entry is edited":       {[]string{canary, halfEntry, "trial: {value: 9, percent: 10}"}, "9@10", false},
+		"a file's trial, narrowed":  {[]string{halfEntry, canary, halfEntry}, "9@20", true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFetchingClient(t, func(fx *fixture, merge func(string) string) {
@@ -78,6 +83,87 @@ func TestOnlyValuesConflict(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAFileEditsItsOwnTrialAfterAnUndoOfItsPermanentValue(t *testing.T) {
+	for entry, want := range map[string]string{"value: 3": "3", "value: 3, trial: {value: 9, percent: 20}": "3 9@20"} {
+		withFetchingClient(t, func(fx *fixture, merge func(string) string) {
+			fx.runSteps(merge, "value: 3, "+halfEntry, "value: 5, "+halfEntry, undoStep)
+			require.Equal(fx, "3 9@50", fx.storedSetting())
+			assert.NotContains(fx, fx.mustRunLine(merge(entry)), "by hand")
+			assert.Equal(fx, want, fx.storedSetting())
+		})
+	}
+}
+
+func TestAnUndoneValueReturnsWithAlterOrAtTheGivenTime(t *testing.T) {
+	for _, wayOut := range []func(*fixture, time.Time){
+		func(fx *fixture, _ time.Time) { fx.mustRunLine(setByHand + "7" + unguarded) },
+		func(_ *fixture, end time.Time) { time.Sleep(time.Until(end) + time.Second) },
+	} {
+		withCluster(t, func(fx *fixture) {
+			merge := func(value string) string {
+				return "apply " + fx.writeTempFile(modelEntry{value: value}.file()) + unguarded
+			}
+			for _, line := range []string{"setup", merge("3"), setByHand + "7" + unguarded, "undo LAST -y", merge("3")} {
+				fx.mustRunLine(line)
+			}
+			_, end, _ := strings.Cut(fx.assertExit(merge("7"), exitFailed, `use "kcfg alter"`).out, "undid until ")
+			at, err := time.Parse(time.RFC3339, strings.SplitN(end, ".", 2)[0])
+			require.NoError(fx, err)
+			time.Sleep(time.Until(at) - time.Minute)
+			fx.assertExit(merge("7"), exitFailed, "was undone")
+			wayOut(fx, at)
+			fx.mustRunLine(merge("7"))
+			assert.Equal(fx, "7", fx.storedSetting())
+		}, kfake.BrokerConfigs(map[string]string{"log.cleaner.backoff.ms": "31536000000"}))
+	}
+}
+
+func TestApplyStoresAReasonOrAFallbackBesideATrialByHand(t *testing.T) {
+	const entry = "value: 3, " + halfEntry
+	for edit, want := range map[string]string{"fallback: 2": `fallback: "2`, "reason: reworded": `reason: "reworded`, "trialReason: tried": `trialReason: "tried`} {
+		for _, agreed := range [][]string{nil, {entry}} {
+			withFetchingClient(t, func(fx *fixture, merge func(string) string) {
+				fx.runSteps(merge, append([]string{"value: 3", setByHand + "9 --percent 20"}, agreed...)...)
+				trial := fx.storedOverrides().All[0].Trial
+				assert.NotContains(fx, fx.mustRunLine(merge(entry+", "+edit)), "nothing to change")
+				assert.Regexp(fx, want, fx.exportedYAML())
+				assert.Contains(fx, fx.mustRunLine(merge(entry+", "+edit)), "nothing to change")
+				assert.Equal(fx, trial, fx.storedOverrides().All[0].Trial)
+			})
+		}
+	}
+}
+
+func TestASkippedEntryComesWithBothValuesAndACommandThatResolvesIt(t *testing.T) {
+	for name, tt := range map[string]struct {
+		steps         []string
+		entry, values string
+	}{
+		"a hotfix":           {[]string{"value: 3", setByHand + "7"}, "value: 5", "the cluster has 7, and the file has 5"},
+		"an undone deletion": {[]string{"value: 3", deleteByHand, undoStep}, "", "the cluster has 3, and the file has .*an undo"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFetchingClient(t, func(fx *fixture, merge func(string) string) {
+				fx.runSteps(merge, tt.steps...)
+				r := fx.assertExit(merge(tt.entry), exitFailed, "skipped")
+				assert.Regexp(fx, tt.values, r.out)
+				_, command, _ := strings.Cut(r.err, "run:\n  kcfg ")
+				fx.mustRunLine(strings.TrimSpace(command) + " -y")
+				fx.mustRunLine(merge(tt.entry))
+			})
+		})
+	}
+}
+
+func TestApplySaysThatItConfirmsATrialByHand(t *testing.T) {
+	withFetchingClient(t, func(fx *fixture, merge func(string) string) {
+		fx.runSteps(merge, "value: 3", setByHand+"9 --percent 50")
+		out := fx.mustRunLine(merge("value: 9") + " --force untested-trial")
+		assert.Contains(fx, out, "the file confirms its trial")
+		assert.NotContains(fx, out, "replaces")
+	})
 }
 
 func TestASkippedEntryOutranksAPendingWatch(t *testing.T) {
@@ -153,7 +239,10 @@ type mergeModel struct {
 func (m *mergeModel) merge(e modelEntry) (row string, stored modelEntry) {
 	isUndone := func(value string) bool { return time.Since(m.undoneAt[value]) < 30*24*time.Hour }
 	isByHand := !m.stored.hasValuesOf(m.lastGiven)
+	editsOwnTrial := m.stored.trial != "" && m.stored.trial == m.lastGiven.trial && e.percent != m.lastGiven.percent
 	switch {
+	case e != m.stored && editsOwnTrial && (e.hasValuesOf(m.stored) || e == modelEntry{value: m.stored.value}):
+		return "edits", e
 	case e == m.stored, isByHand && e.hasValuesOf(m.stored):
 		return "agrees", m.stored
 	case e == m.lastGiven:
@@ -231,11 +320,6 @@ func (fx *fixture) checkMergeHistory(random *rand.Rand, rows map[string]int) {
 		row, want := m.merge(file)
 		r := fx.runLine("apply --prune " + fx.writeTempFile(file.file()) + force)
 		fx.Logf("apply %v: %s", file, row)
-		// The table leaves open whether a value conflicts that "kcfg alter" has just set back to the file's.
-		wasSetBack := func(value string) bool { return beforeHand.has(value) && !m.stored.has(value) }
-		if row == "edits" && r.code == exitFailed && slices.ContainsFunc(file.values(), wasSetBack) {
-			row, want = "conflicts", m.stored
-		}
 		rows[row]++
 		wantCode := exitOK
 		switch row {

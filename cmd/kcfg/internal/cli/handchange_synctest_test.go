@@ -134,7 +134,7 @@ func TestApplyRemembersAnAgreementOnlyWithApproval(t *testing.T) {
 				fx.runSteps(merge, "value: 9", setByHand+"7")
 				history, line := fx.mustRunLine("history"), strings.Replace(merge("value: 7"), " -y", tt.flags, 1)
 				if tt.answer == "" {
-					assert.Equal(fx, "There is nothing to change.\n", fx.mustRunLine(line))
+					assert.Regexp(fx, "^There is nothing to change.\n.* takes over 1 change by hand", fx.mustRunLine(line))
 				} else {
 					r := fx.runInteractive(strings.NewReader(tt.answer), strings.Fields(line)...)
 					assert.Equal(fx, exitOK, r.code)
@@ -156,8 +156,8 @@ func TestApplyStoresTheRestAndListsWhatItKeeps(t *testing.T) {
 		var printed struct {
 			Done    bool
 			Changes []struct {
-				Then *string
-				Kept *dynconfig.Origin
+				Then, File *string
+				Kept       *dynconfig.Origin
 			}
 		}
 		require.NoError(fx, json.Unmarshal([]byte(r.out), &printed))
@@ -165,6 +165,7 @@ func TestApplyStoresTheRestAndListsWhatItKeeps(t *testing.T) {
 		assert.True(fx, printed.Done)
 		assert.Nil(fx, printed.Changes[0].Kept)
 		assert.Nil(fx, printed.Changes[1].Then)
+		assert.Equal(fx, new("9 for 90%"), printed.Changes[1].File)
 		assert.Equal(fx, "incident", printed.Changes[1].Kept.Reason)
 		assert.Equal(fx, "3", fx.storedSetting())
 	})

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -89,6 +91,50 @@ func TestAMergeWatchesAnUnchangedOverrideOnlyWhileItsRolloutIsUnfinished(t *test
 			})
 		})
 	}
+}
+
+func TestAMergeLeavesOutOnlyTheCanariesThatAreOlderThanTheReports(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		const old = "{user: alice, key: acks, trial: {value: all, percent: 50}}"
+		merge := func(entries string) string {
+			return "apply " + fx.writeTempFile(strings.Replace(emptyFileOfAlice, "[]", "["+entries+"]", 1)) + unguarded
+		}
+		fx.mustRunLine("setup --interval 1m")
+		inside := fx.startMergedPod(decile(0).name("inside"))
+		fx.startMergedPod(decile(9).name("outside"))
+		fx.mustRunLine(merge(old))
+		time.Sleep(time.Second)
+		inside.apply()
+		inside.close()
+		time.Sleep(10 * time.Minute)
+
+		kafka, err := kadm.NewOptClient(fx.clientOpts...)
+		require.NoError(fx, err)
+		defer kafka.Close()
+		ends, err := kafka.ListEndOffsets(fx.Context(), "_kcfg_clients")
+		require.NoError(fx, err)
+		_, err = kafka.DeleteRecords(fx.Context(), ends.Offsets())
+		require.NoError(fx, err)
+		time.Sleep(10 * time.Minute)
+		fx.assertExit(merge(old)+" --watch", exitOK, "leaves out 1 unchanged trial")
+
+		both := merge("{user: alice, clientId: orders, key: acks, trial: {value: all, percent: 10}}, " + old)
+		fx.mustRunLine(both)
+		time.Sleep(10 * time.Minute)
+		fx.assertExit(both+" --watch", exitTimedOut, "leaves out 1 unchanged trial")
+	})
+}
+
+func TestAMergeSaysWhyItWatchesACanaryWhoseReportsItCannotRead(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRunLine("setup --interval 1m")
+		merge := "apply " + fx.writeTempFile(strings.Replace(emptyFileOfAlice, "[]", "[{user: alice, key: acks, trial: {value: all, percent: 50}}]", 1)) + unguarded
+		fx.mustRunLine(merge)
+		fx.breakOldReports()
+		r := fx.runLine(merge + " --watch")
+		assert.Equal(fx, exitTimedOut, r.code)
+		assert.Regexp(fx, "includes 1 unchanged trial, .*cannot be read: .*UNKNOWN_SERVER_ERROR", r.err)
+	})
 }
 
 func TestAMergeChecksOnlyTheTrialsThatItChangesForLostClients(t *testing.T) {

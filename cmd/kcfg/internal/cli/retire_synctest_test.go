@@ -60,6 +60,28 @@ func TestCheckEndsWithTheOverridesThatCanGo(t *testing.T) {
 	})
 }
 
+func TestCheckGivesBothStepsAfterARestoreOrAnUndoneRemoval(t *testing.T) {
+	const remove = "alter --user alice --client-id infile --delete fetch.min.bytes -y"
+	for name, prepare := range map[string]func(*fixture){
+		"an undone removal": func(fx *fixture) { fx.mustRunLine(remove); fx.mustRunLine("undo LAST -y") },
+		"a restore": func(fx *fixture) {
+			backup := fx.writeTempFile(fx.exportedYAML())
+			fx.dropTopic("_kcfg_dynamic_configs")
+			fx.mustRunLine("restore " + backup + unguarded)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRedundantOverrides(t, func(fx *fixture) {
+				prepare(fx)
+				assert.Regexp(fx, `client-id infile .*delete its entry.*run:\n  kcfg alter .*--delete`, fx.mustRunLine("check"))
+				fx.mustRunLine(remove)
+				entries := "[{user: alice, clientId: hotfix, key: fetch.min.bytes, value: 5}]"
+				fx.mustRunLine("apply --prune " + fx.writeTempFile(strings.Replace(emptyFileOfAlice, "[]", entries, 1)) + unguarded)
+			})
+		})
+	}
+}
+
 func TestCheckNamesNoOverrideUnlessItKnowsEveryClientsValue(t *testing.T) {
 	for name, obscure := range map[string]func(*fixture){
 		"a suspension": func(fx *fixture) { fx.mustRunLine("suspend -y") },

@@ -34,7 +34,7 @@ func parseSetting(text string) (s dynconfig.Setting) {
 func outcomesOf(r Reconciled) (names []string) {
 	for name, n := range map[string]int{
 		"set": len(r.Set), "agreed": len(r.Agreed), "kept": len(r.Kept), "conflict": len(r.Conflicts), "replaced": len(r.Replaced),
-		"unlisted": len(r.Unlisted), "unlistedByHand": len(r.UnlistedByHand),
+		"confirmed": len(r.Confirmed), "undone": len(r.Undone), "unlisted": len(r.Unlisted), "unlistedByHand": len(r.UnlistedByHand),
 	} {
 		if n > 0 {
 			names = append(names, name)
@@ -68,19 +68,24 @@ func TestReconcileAppliesOnlyWhatHasChangedInTheFile(t *testing.T) {
 		"it catches up below a trial":        {"5", "7", "7 9@50", "7", prune, "kept agreed"},
 		"likewise after its own trial":       {"5 7@50", "7", "7 9@50", "7", prune, "kept agreed"},
 		"it ends its trial that was widened": {"5 9@50", "5 9@50", "5 9@90", "5", prune, "set replaced"},
-		"it confirms a trial by hand":        {"5", "5", "5 9@50", "9", prune, "set replaced"},
+		"it confirms a trial by hand":        {"5", "5", "5 9@50", "9", prune, "set confirmed"},
 		"it widens an undone trial":          {"9@50", "9@50", "", "9@90", prune, "conflict"},
 		"it promotes an undone trial":        {"5 9@50", "5 9@50", "5", "9", prune, "conflict"},
 		"that with overwrite":                {"5 9@50", "5 9@50", "5", "9", overwrite, "set replaced"},
 		"it tries an undone value":           {"9", "9", "5", "5 9@10", prune, "conflict"},
-		"it has what no file had yet":        {"5", "9", "5", "9", prune, "conflict"},
-		"it prunes what an undo restored":    {"5", "", "5", "", prune, "conflict"},
+		"it has what no file had yet":        {"5", "9", "5", "9", prune, "undone"},
+		"it prunes what an undo restored":    {"5", "", "5", "", prune, "undone"},
 		"it agreed before the undo":          {"5", "9", "5", "5", prune, ""},
 		"it has the values of a trial":       {"5", "5", "5 9@20", "5 9@50", prune, "agreed"},
 		"it has had them before":             {"5 9@50", "5", "5 9@20", "5 9@50", prune, ""},
 		"it edits that trial":                {"5 9@50", "5", "5 9@20", "5 9@90", prune, "set replaced"},
 		"it overwrites that trial":           {"5 9@50", "5", "5 9@20", "5 9@50", overwrite, "set replaced"},
 		"it prunes beneath a trial":          {"5", "5", "5 9@50", "", prune, "conflict"},
+		"it ends its trial after an undo":    {"5 9@50", "5 9@50", "3 9@50", "3", prune, "set"},
+		"it widens that trial":               {"5 9@50", "5 9@50", "3 9@50", "3 9@90", prune, "set"},
+		"it ends that trial, narrowed":       {"5 9@50", "3 9@50", "3 9@20", "3", prune, "set replaced"},
+		"it leaves that trial alone":         {"5 9@50", "3 9@50", "3 9@20", "3 9@50", prune, "agreed"},
+		"only a size differs":                {"5 9@50", "5 8@50", "5 9@20", "8", prune, "set replaced"},
 		"it moves on after an undo":          {"5", "9", "5", "6", prune, "set"},
 		"its trial ends after a confirm":     {"5", "5", "9", "5 9@50!", prune, "kept"},
 	} {

@@ -16,19 +16,24 @@ import (
 func TestPagesOfferOnlyTheRemovalsThatCheckOffers(t *testing.T) {
 	svc := dynconfig.User("svc")
 	byHand := newOverride(svc.Client("fixed"), "acks", "all")
-	inFile := byHand
-	inFile.FileSetting = &byHand.Setting
+	inFile, restored := byHand, byHand
+	inFile.FileSetting, byHand.FileSetting = &byHand.Setting, new(dynconfig.Setting)
+	undo := dynconfig.Event{IsUndo: true, At: time.Now(), Overrides: []dynconfig.Override{inFile}}
 	trial := dynconfig.Override{Entity: svc.Client("weak"), Key: "acks"}
 	trial.Trial = &dynconfig.Trial{Value: new("all"), Until: time.Now().Add(time.Hour)}
 	const command, entry = "--client-id fixed --delete acks", "delete its entry"
+	const both = "(?s)" + command + ".*" + entry
 	for name, tt := range map[string]struct {
 		stored  []dynconfig.Override
+		history []dynconfig.Event
 		lacking admin.Reports
 		readErr error
 		want    string
 	}{
 		"the code has the value": {stored: []dynconfig.Override{byHand}, want: command},
 		"a file's override":      {stored: []dynconfig.Override{inFile}, want: entry},
+		"a restored override":    {stored: []dynconfig.Override{restored}, want: both},
+		"an undone removal":      {stored: []dynconfig.Override{inFile}, history: []dynconfig.Event{undo}, want: both},
 		"missing reports":        {stored: []dynconfig.Override{byHand}, readErr: io.EOF},
 		"an unread past":         {stored: []dynconfig.Override{byHand}, lacking: admin.Reports{PastErr: io.EOF}},
 		"a truncated past":       {stored: []dynconfig.Override{inFile}, lacking: admin.Reports{Truncated: true}},
@@ -40,11 +45,12 @@ func TestPagesOfferOnlyTheRemovalsThatCheckOffers(t *testing.T) {
 			newReport("1", "fixed", pushconfig.Producer, nil),
 			newReport("2", "weak", pushconfig.Producer, map[string]string{"acks": "1", "enable.idempotence": "false"}),
 		}
+		reader.teams[0].events = tt.history
 		reader.teams[0].update(reports, admin.Overrides{Header: dynconfig.Header{Version: 1}, All: tt.stored}, tt.readErr, reader.rules, time.Now())
 		reader.rebuildModel(t.Context())
 		page := get(t, newHandler(reader), "/overrides").Body.String()
-		assert.Contains(t, page, tt.want, name)
-		assert.Equal(t, tt.want == command, strings.Contains(page, "Remove the override"), name)
-		assert.Equal(t, tt.want == entry, strings.Contains(page, entry), name)
+		assert.Regexp(t, tt.want, page, name)
+		assert.Equal(t, tt.want == command || tt.want == both, strings.Contains(page, "Remove the override"), name)
+		assert.Equal(t, tt.want == entry || tt.want == both, strings.Contains(page, entry), name)
 	}
 }

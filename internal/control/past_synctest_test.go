@@ -183,9 +183,14 @@ func TestThePastIsReadHoweverLargeItIs(t *testing.T) {
 func TestAReaderSaysWhenKafkaHasDeletedRunsFromAFullPartition(t *testing.T) {
 	withPast(t, "while the cleaner is dead", func(c *cluster) {
 		c.produce(runRecord("nightly", 0, 10*time.Hour, closed), runRecord("weekly", 1, 7*day+time.Hour, closed))
-		c.flood(0, 4*time.Hour, control.ReportsPartitionBytes>>21+2)
-		assert.False(c.T, c.withPast().Truncated)
+		c.flood(0, 4*time.Hour, 20)
 		require.NoError(c.T, c.DeleteRecords(reportsTopic, 0, 1))
+		assert.False(c.T, c.withPast().Truncated, "as after a purge")
+		var recent []*kgo.Record // by their number, they fill the partition
+		for range 17 * 236 {
+			recent = append(recent, runRecord("running", 0, 0))
+		}
+		c.produce(recent...)
 		reports := c.withPast()
 		assert.True(c.T, reports.Truncated)
 		assert.WithinDuration(c.T, time.Now().Add(-4*time.Hour), reports.Since, time.Minute)

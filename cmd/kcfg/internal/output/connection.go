@@ -58,7 +58,18 @@ func (c Connection) Sprintf(format string, args ...any) string {
 // Complete adds the flags to the commands in a message that kcfg has written. Such a command is alone on an indented
 // line, or has only plain words and is in double quotes, as in: run "kcfg status --watch" to wait.
 func (c Connection) Complete(message string) string {
-	return c.completeEach(indentedCommand, c.completeEach(quotedCommand, message))
+	if len(c) == 0 || !strings.Contains(message, "kcfg ") {
+		return message
+	}
+	lines := strings.Split(message, "\n")
+	for i, line := range lines {
+		pattern := quotedCommand
+		if indentedCommand.MatchString(line) { // its arguments can quote another command
+			pattern = indentedCommand
+		}
+		lines[i] = c.completeEach(pattern, line)
+	}
+	return strings.Join(lines, "\n")
 }
 
 // CompleteReason adds the flags to the one command that a Reason can suggest.

@@ -81,3 +81,8 @@ func TestMarkedQuotesOnlyTheValue(t *testing.T) {
 		assert.Equal(t, want, Marked(value, "[x]"))
 	}
 }
+
+func TestACommandInTheArgumentOfAnotherStaysText(t *testing.T) {
+	const line = `  kcfg undo 7 --reason 'seen in "kcfg status"'`
+	assert.Equal(t, "run:\n"+line+" --bootstrap-server b:1", Connection{"--bootstrap-server b:1"}.Complete("run:\n"+line))
+}

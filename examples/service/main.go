@@ -3,7 +3,7 @@
 // Run each command in its own terminal:
 //
 //	go run ./cmd/kcfg broker      # keeps running
-//	go run ./cmd/kcfg setup --interval 2s
+//	go run ./cmd/kcfg setup --interval 2s --bootstrap-server localhost:9092
 //	go run ./examples/producer    # keeps running
 //	go run ./examples/service     # keeps running
 //	go run ./cmd/kcfg alter --user ANONYMOUS --client-id receipts-consumer --set fetch.max.wait.ms=1000 --yes

@@ -34,6 +34,7 @@ func TestApplySkipsAnEntryThatConflictsWithAChangeByHand(t *testing.T) {
 		"an undone trial after its end": {[]string{"value: 3", timedTrial + "6m", undoStep}, "value: 9", "3"},
 		"the first of two undos":        {[]string{"value: 3", setByHand + "7", setByHand + "9", "undo LAST -y", "undo LAST -y"}, "value: 9", "3"},
 		"an undo before a trial":        {[]string{"value: 3", setByHand + "8", undoStep, timedTrial + "4m"}, "value: 8", "3"},
+		"a value that was set back":     {[]string{"value: 3", setByHand + "7", setByHand + "3"}, "value: 7", "3"},
 		"an undo back to a hotfix":      {[]string{"value: 3", setByHand + "7", setByHand + "9", undoStep}, "value: 9", "7"},
 		"an undo on top of a hotfix":    {[]string{"value: 3", setByHand + "7", setByHand + "9", undoStep, "value: 7"}, "value: 9", "7"},
 	} {
@@ -64,15 +65,14 @@ func TestOnlyValuesConflict(t *testing.T) {
 		want    string
 		differs bool
 	}{
-		"a new fallback":            {[]string{"value: 3", setByHand + "7", "value: 3, fallback: 2"}, "7", true},
-		"an old fallback":           {[]string{"value: 3, fallback: 2", setByHand + "7", "value: 7, fallback: 2"}, "7", false},
-		"that beneath a trial":      {[]string{"value: 3, fallback: 2", setByHand + "7", canary, "value: 7, fallback: 2"}, "7 9@20", true},
-		"a value that was set back": {[]string{"value: 3", setByHand + "7", setByHand + "3", "value: 7"}, "7", false},
-		"a larger canary":           {[]string{canary, halfEntry, halfEntry}, "9@20", false},
-		"narrowed before":           {[]string{setByHand + "9 --percent 30", canary, halfEntry, halfEntry}, "9@20", false},
-		"narrowed afterwards":       {[]string{setByHand + "9 --percent 30", halfEntry, canary, halfEntry}, "9@20", false},
-		"the entry is edited":       {[]string{canary, halfEntry, "trial: {value: 9, percent: 10}"}, "9@10", false},
-		"a file's trial, narrowed":  {[]string{halfEntry, canary, halfEntry}, "9@20", true},
+		"a new fallback":           {[]string{"value: 3", setByHand + "7", "value: 3, fallback: 2"}, "7", true},
+		"an old fallback":          {[]string{"value: 3, fallback: 2", setByHand + "7", "value: 7, fallback: 2"}, "7", false},
+		"that beneath a trial":     {[]string{"value: 3, fallback: 2", setByHand + "7", canary, "value: 7, fallback: 2"}, "7 9@20", true},
+		"a larger canary":          {[]string{canary, halfEntry, halfEntry}, "9@20", false},
+		"narrowed before":          {[]string{setByHand + "9 --percent 30", canary, halfEntry, halfEntry}, "9@20", false},
+		"narrowed afterwards":      {[]string{setByHand + "9 --percent 30", halfEntry, canary, halfEntry}, "9@20", false},
+		"the entry is edited":      {[]string{canary, halfEntry, "trial: {value: 9, percent: 10}"}, "9@10", false},
+		"a file's trial, narrowed": {[]string{halfEntry, canary, halfEntry}, "9@20", true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFetchingClient(t, func(fx *fixture, merge func(string) string) {
@@ -92,6 +92,15 @@ func TestAFileEditsItsOwnTrialAfterAnUndoOfItsPermanentValue(t *testing.T) {
 			require.Equal(fx, "3 9@50", fx.storedSetting())
 			assert.NotContains(fx, fx.mustRunLine(merge(entry)), "by hand")
 			assert.Equal(fx, want, fx.storedSetting())
+		})
+	}
+}
+
+func TestAFileLeavesATrialByHandAloneThatHasTheValueOfItsEarlierOne(t *testing.T) {
+	for _, entry := range []string{"value: 7", "value: 7, trial: {value: 9, percent: 90}"} {
+		withFetchingClient(t, func(fx *fixture, merge func(string) string) {
+			fx.runSteps(merge, "value: 5", "value: 5, "+halfEntry, undoStep, setByHand+"7", setByHand+"9 --percent 20", entry)
+			assert.Equal(fx, "7 9@20", fx.storedSetting())
 		})
 	}
 }
@@ -320,6 +329,11 @@ func (fx *fixture) checkMergeHistory(random *rand.Rand, rows map[string]int) {
 		row, want := m.merge(file)
 		r := fx.runLine("apply --prune " + fx.writeTempFile(file.file()) + force)
 		fx.Logf("apply %v: %s", file, row)
+		// A value that "kcfg alter" has just set back to the file's conflicts only until a file has agreed.
+		wasSetBack := func(value string) bool { return beforeHand.has(value) && !m.stored.has(value) }
+		if row == "edits" && r.code == exitFailed && slices.ContainsFunc(file.values(), wasSetBack) {
+			row, want = "conflicts", m.stored
+		}
 		rows[row]++
 		wantCode := exitOK
 		switch row {

@@ -123,7 +123,7 @@ func TestAgingReportsOfKilledPodsExpireAndHideNoJob(t *testing.T) {
 			a.report(0, now.Add(-ago), fmt.Sprint("app-", pod/10), fmt.Sprint(int(ago/day), "-", pod))
 		}
 		require.NoError(t, a.producer.Flush(t.Context()))
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) //nolint:forbidigo // nothing shows that the cleaner has found no work
 	}
 	a.report(0, now.Add(-10*time.Hour), nightlyJob, "job")
 	a.report(0, time.Now(), "app-0", "running")

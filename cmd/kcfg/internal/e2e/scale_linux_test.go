@@ -113,7 +113,7 @@ func (f *largeFleet) compare(name, line string) {
 		for range *runs {
 			u := current.measure(line)
 			if name == "check" && f.hasPast {
-				require.True(b, strings.Contains(u.out, nightlyJob), "check has missed the job")
+				require.Contains(b, u.out, nightlyJob)
 			}
 			samples.add(u)
 			if *baselinePath != "" {

@@ -94,6 +94,7 @@ func TestReconcileAppliesOnlyWhatHasChangedInTheFile(t *testing.T) {
 				Entity: dynconfig.User("alice"), Key: dynconfig.FetchMinBytes,
 				Setting: parseSetting(tt.stored), Before: parseSetting(tt.before), FileSetting: new(parseSetting(tt.lastFile)),
 			}
+			o.FromFile = name == "it ends that trial, narrowed" || name == "only a size differs" // the file has started the trial
 			var all []dynconfig.Override
 			if tt.stored != "" {
 				all = append(all, o)

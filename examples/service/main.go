@@ -6,7 +6,7 @@
 //	go run ./cmd/kcfg setup --interval 2s --bootstrap-server localhost:9092
 //	go run ./examples/producer    # keeps running
 //	go run ./examples/service     # keeps running
-//	go run ./cmd/kcfg alter --user ANONYMOUS --client-id receipts-consumer --set fetch.max.wait.ms=1000 --yes
+//	go run ./cmd/kcfg alter --user ANONYMOUS --client-id receipts-consumer --set fetch.max.wait.ms=1000 --yes --bootstrap-server localhost:9092
 //
 // Within a few seconds, the service logs "kcfg: override applied". In production, set KAFKA_USER and KAFKA_PASSWORD,
 // which turn on TLS and SCRAM.

@@ -85,7 +85,8 @@ func TestReconcileAppliesOnlyWhatHasChangedInTheFile(t *testing.T) {
 		"it widens that trial":               {"5 9@50", "5 9@50", "3 9@50", "3 9@90", prune, "set"},
 		"it ends that trial, narrowed":       {"5 9@50", "3 9@50", "3 9@20", "3", prune, "set replaced"},
 		"it leaves that trial alone":         {"5 9@50", "3 9@50", "3 9@20", "3 9@50", prune, "agreed"},
-		"only a size differs":                {"5 9@50", "5 8@50", "5 9@20", "8", prune, "set replaced"},
+		"only a size differs":                {"5 9@50", "5 8@50", "5 9@20", "6", prune, "set replaced"},
+		"a value was set back":               {"5 9@50", "5 8@50", "5 9@20", "8", prune, "conflict"},
 		"it moves on after an undo":          {"5", "9", "5", "6", prune, "set"},
 		"its trial ends after a confirm":     {"5", "5", "9", "5 9@50!", prune, "kept"},
 	} {
@@ -94,7 +95,7 @@ func TestReconcileAppliesOnlyWhatHasChangedInTheFile(t *testing.T) {
 				Entity: dynconfig.User("alice"), Key: dynconfig.FetchMinBytes,
 				Setting: parseSetting(tt.stored), Before: parseSetting(tt.before), FileSetting: new(parseSetting(tt.lastFile)),
 			}
-			o.FromFile = name == "it ends that trial, narrowed" || name == "only a size differs" // the file has started the trial
+			o.FromFile = name == "it ends that trial, narrowed" // the file has started the trial
 			var all []dynconfig.Override
 			if tt.stored != "" {
 				all = append(all, o)

@@ -41,7 +41,7 @@ var fleetCommands = []struct{ name, line string }{
 	{"history", "history"},
 	{"alter", "alter --user user-0 --client-id app-0-worker --set fetch.max.wait.ms=700 --dry-run"},
 	{"canary", "alter --all-users --set fetch.max.wait.ms=700 --percent 10 --for 4h --dry-run"},
-	{"apply", "apply FILE --dry-run"},
+	{"apply", "apply FILE --overwrite --dry-run"},
 	{"undo", "undo ID --dry-run"},
 	{"confirm", "confirm --dry-run --force foreign-trial,untested-trial"},
 	{"serve", "serve"},

@@ -60,7 +60,7 @@ func measureUsers(b *testing.B, kcfg string, users int) (steps []measuredStep) {
 	run("history", "history")
 	export := run("export", "describe --entity-type overrides --output yaml")
 	run("apply-watch", "apply --yes --watch", f.writeFile(strings.ReplaceAll(export, `value: "all"`, "value: \"all\"\n    reason: edited")))
-	run("apply-other-users", "apply --prune --dry-run --force unknown-target,unlisted-user,violation", f.writeFile(strings.ReplaceAll(export, "service-", "renamed-")))
+	run("apply-other-users", "apply --prune --overwrite --dry-run --force unknown-target,unlisted-user,violation", f.writeFile(strings.ReplaceAll(export, "service-", "renamed-")))
 	_, err := kadm.NewClient(f.producer).DeleteTopic(b.Context(), control.DefaultNames("").Overrides)
 	require.NoError(b, err)
 	run("restore", "restore --yes", f.writeFile(export))

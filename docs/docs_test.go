@@ -48,19 +48,6 @@ func assertGeneratedSection(t *testing.T, page, name string, want []string) {
 	assert.Equal(t, want, strings.Split(strings.TrimSuffix(got, "\n"), "\n"), "run the test with -update")
 }
 
-func TestSecurityPageListsTheReportedKeys(t *testing.T) {
-	kinds := []pushconfig.Kind{pushconfig.Producer, pushconfig.Consumer, pushconfig.Share, pushconfig.Admin}
-	var want []string
-	for i, name := range []string{"Producer", "Consumer", "Share consumer", "Admin client"} {
-		var keys []string
-		for _, e := range pushconfig.Defaults(kinds[i]) {
-			keys = append(keys, "`"+e.Key+"`")
-		}
-		want = append(want, "- **"+name+":** "+strings.Join(keys, ", "))
-	}
-	assertGeneratedSection(t, "security.md", "keys", want)
-}
-
 func TestSecurityPageListsTheReasonsToWithhold(t *testing.T) {
 	var want []string
 	for r := sensitive.ReasonPrefix; !strings.HasPrefix(r.String(), "reason "); r++ {

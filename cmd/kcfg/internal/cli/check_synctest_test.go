@@ -277,10 +277,10 @@ func TestRulesDocMatchesTheBuiltInRules(t *testing.T) {
 	}
 	set, err := rules.Parse("", rules.BuiltIn())
 	require.NoError(t, err)
-	table := "| rule | severity | requires | reason |\n| --- | --- | --- | --- |\n"
+	table := "| rule | severity | requires |\n| --- | --- | --- |\n"
 	for _, r := range set.Rules {
 		condition := strings.ReplaceAll(strings.Join(strings.Fields(r.Require), " "), "|", `\|`)
-		table += "| " + strings.Join([]string{r.Name, r.Severity, "`" + condition + "`", r.Why}, " | ") + " |\n"
+		table += "| " + strings.Join([]string{r.Name, r.Severity, "`" + condition + "`"}, " | ") + " |\n"
 	}
 	want := before + begin + table + end + after
 	if *update {

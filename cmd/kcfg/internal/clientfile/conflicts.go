@@ -92,6 +92,7 @@ type conflictChecker struct {
 
 // librdkafkaConflicts returns an error for each conflict. A client of unknown kind is checked as both a
 // producer and a consumer.
+// Conflicts among the SASL and TLS settings are not checked.
 func (c *Client) librdkafkaConflicts() error {
 	withKind := *c
 	withKind.Kind = cmp.Or(c.Kind, pushconfig.Producer|pushconfig.Consumer)

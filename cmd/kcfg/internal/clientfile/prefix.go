@@ -70,6 +70,9 @@ func hasKey(all []textfile.Property, matches func(key string) bool) bool {
 }
 
 // findSections returns a section for each client that the properties configure.
+//
+// A Java file with the key application.id is taken for the configuration of Kafka Streams. If that key is the
+// application's own, --own-key application.id removes it before this function runs.
 func findSections(all []textfile.Property, o Options) (sections []section) {
 	isWorker := hasKey(all, func(key string) bool {
 		return strings.HasPrefix(key, "offset.storage.") || strings.HasPrefix(key, "config.storage.")

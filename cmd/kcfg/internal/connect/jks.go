@@ -27,6 +27,7 @@ func loadJKS(data []byte, password string) (keystore.KeyStore, error) {
 }
 
 // latin1 encodes a password for package keystore, which treats each byte as one Java character.
+// A JKS password therefore works only if all of its characters are in Latin-1.
 func latin1(password string) []byte {
 	encoded, err := charmap.ISO8859_1.NewEncoder().Bytes([]byte(password))
 	if err != nil {

@@ -18,6 +18,7 @@ import (
 
 // pkcs12TrustedCerts returns the certificates that Java trusts: those that are marked as trusted, and the
 // certificate of the private key, but not its issuers.
+// To use a key store as a trust store too, import the CA's certificate with "keytool -importcert", which marks it.
 func pkcs12TrustedCerts(store []byte, password string) ([]*x509.Certificate, error) {
 	store = ensureMAC(store, password)
 	certs, err := pkcs12.DecodeTrustStore(store, password)
@@ -38,6 +39,8 @@ func pkcs12TrustedCerts(store []byte, password string) ([]*x509.Certificate, err
 
 // pkcs12KeyPairs returns the private key and its chain. keytool writes entries in the order of
 // their creation, so unrelated trusted certificates can precede or follow the chain.
+//
+// Package pkcs12 reads a store only if it has at most one private key, and that key is encrypted with the store password.
 func pkcs12KeyPairs(store []byte, password string) ([]tls.Certificate, error) {
 	store = ensureMAC(store, password)
 	key, first, rest, err := pkcs12.DecodeChain(store, password)

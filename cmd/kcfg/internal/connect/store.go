@@ -125,6 +125,7 @@ func storeContent(text, path string) (store []byte, isPEM bool, err error) {
 }
 
 // readStore reads a file of certificates or keys, and converts DER to PEM.
+// A private key in DER must be unencrypted, because an encrypted one is not recognized.
 func readStore(path string) ([]byte, error) {
 	b, err := textfile.Bytes(path, textfile.MaxFileSize)
 	switch text := textfile.Decode(b); {

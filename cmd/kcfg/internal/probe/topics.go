@@ -213,6 +213,7 @@ func Shortages(ctx context.Context, cl kmsg.Requestor, failures []fleet.Failure,
 
 // RetentionWarning returns a warning if records of the overrides topic expire, or else "".
 // The advice depends on the topic's header, so it then reads the topic, unless the caller has just seen the header.
+// A user without DescribeConfigs on the topic gets no warning.
 func RetentionWarning(ctx context.Context, cl *kgo.Client, adm *admin.Client, prefix string, hasSeenHeader bool) string {
 	topic := control.DefaultNames(prefix).Overrides
 	values := TopicConfigs(ctx, cl, topic)

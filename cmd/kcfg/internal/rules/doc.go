@@ -46,4 +46,16 @@
 // client. A search selects a client only if the search is true.
 //
 // Errors quote the rules or the search, but never a client's value.
+//
+// # Fixes
+//
+// A fix may need other properties to change with it. [Fixer] adds those that the built-in fixes need, but it does not know
+// every such dependency. The author of a custom rule should therefore try its fix on a client. For example, the fix acks=1
+// must also say enable.idempotence=false.
+//
+// Two of the built-in fixes for kgo have effects that their text does not show:
+//
+//   - The fix of no-skipped-records sets kgo.ConsumeResetOffset. If a broker loses data and the client cannot locate the
+//     loss, the consumer then reads the partition again from its start.
+//   - The fix of batches sets a linger, but ProduceSync and Flush usually do not linger. Only Produce fills the batches.
 package rules

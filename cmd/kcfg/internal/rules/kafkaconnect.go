@@ -16,6 +16,9 @@ var (
 
 // connectPrefix returns the prefix of the client's keys in a connector's configuration, or "" if
 // the client does not belong to a connector.
+//
+// A worker's policy can forbid a key with this prefix, such as producer.override.acks. Reports do not show that policy.
+// The user must then set producer.acks on the worker instead.
 func (c *Client) connectPrefix() string {
 	match := connectorClientID.FindStringSubmatch(c.stringValue("client.id"))
 	if match == nil || c.stringValue("software") != "java" {
@@ -26,6 +29,8 @@ func (c *Client) connectPrefix() string {
 
 // hardCodedKeys returns the keys that users cannot configure, if the client is an internal producer
 // of a Connect worker. An application can have a similar ID, so the values must match too.
+//
+// On older workers, these producers have default IDs such as producer-2. They are not recognized, so they need an exception.
 func (c *Client) hardCodedKeys() []string {
 	if c.stringValue("software") != "java" || c.stringValue("acks") != "all" || c.value(idempotence) != false || c.numberValue(maxInFlight, 0) != 1 {
 		return nil

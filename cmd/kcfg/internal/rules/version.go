@@ -21,6 +21,7 @@ type Version struct {
 
 // ParseVersion parses a version such as v1.22.4. It converts a Confluent Platform version to the
 // Kafka release that it is based on: 7.6.1-ccs is 3.6.0.
+// Rules therefore do not know which fixes Confluent has backported to its patch releases.
 func ParseVersion(text string) (Version, error) {
 	var v Version
 	if n, _ := fmt.Sscanf(strings.TrimPrefix(text, "v"), "%d.%d.%d", &v.Major, &v.Minor, &v.Patch); n < 2 {

@@ -70,6 +70,9 @@ func (l *loss) includes(target dynconfig.Target) bool {
 // the topic was read before or clients report overrides.
 //
 // A deliberate removal leaves a record in the history. So an override of the last read is lost if the history lacks it.
+//
+// The overrides of the last read are kept only in memory. A server that is restarted after a loss knows only the overrides
+// that clients still report, so it should keep running until the restore.
 func (t *team) detectLoss(reports admin.Reports, stored admin.Overrides, err error, now time.Time) {
 	t.hadTopic = t.hadTopic || stored.Header.Version != 0
 	notSetUp, isNotSetUp := errors.AsType[*cfgerrors.NotSetUpError](err)

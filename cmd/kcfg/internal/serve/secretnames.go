@@ -21,6 +21,17 @@ type nameSet map[listedName]bool
 
 // secretNames has the groups and client IDs that brokers list, but that a report withholds. A client can know more than
 // the filter, such as that a name repeats its password. The zero value is ready to use.
+//
+// A name that only the client recognizes as a secret can still be shown in these cases:
+//
+//   - The server has not read the client's report, for example because the client has only just started.
+//   - The group was already empty when the server started.
+//   - The client was in the group only briefly, so no read of the groups has listed it.
+//   - The client withholds both names, and its report has no part of its member ID. That applies to Java clients, share
+//     consumers and Go clients from before the field memberSuffix.
+//
+// In the last two cases, unlinkedReport.candidates guesses the group from the groups that are new. The guess can miss a
+// group that existed before the server started, and it can hide the names of unrelated groups and members.
 type secretNames struct {
 	byInstance map[string]*clientSecrets
 	ofGone     nameSet // a group outlives its members and their reports

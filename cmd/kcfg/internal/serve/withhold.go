@@ -26,6 +26,7 @@ func withhold(check func(string) sensitive.Reason, names ...*string) (found bool
 }
 
 // withholdTarget is withhold for the names of an override's target. clientID may be nil.
+// An operator can still see such a name with "kcfg history" or "kcfg describe --entity-type overrides".
 func withholdTarget(user, clientID *string) bool {
 	hasUser, hasID := withhold(sensitive.CheckIdentity, user), withhold(sensitive.CheckName, clientID)
 	return hasUser || hasID

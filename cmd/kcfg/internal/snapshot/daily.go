@@ -14,6 +14,9 @@ import (
 const MaxDays = 14
 
 // DailyStore keeps the first snapshot of each UTC day. It is not safe for concurrent use.
+//
+// A snapshot outlives the reports that it was taken from. After a reported secret has been purged from the topic, the web UI
+// therefore shows that secret until the files are deleted and the server is restarted.
 type DailyStore struct {
 	Dir string      // where the files are stored; empty keeps snapshots only in memory
 	All []*Snapshot // oldest first; Save replaces the slice instead of modifying it

@@ -45,6 +45,7 @@ func (p *Plan) findNoEffect(current []Entry, force []string) {
 
 // missedQuotas returns an error if a quota that an entity lacks reaches its clients from another entity. An unknown
 // name is no error: quotas have no history, and also apply to clients that do not report, so it may be a repeated removal.
+// In that, kcfg differs from kafka-configs.sh, which refuses to delete any quota that is not set.
 func missedQuotas(entity Entity, keys []string, quotas []Entry) error {
 	quotas = slices.DeleteFunc(slices.Clone(quotas), func(q Entry) bool { return !slices.Contains(keys, q.Key) })
 	slices.SortFunc(quotas, func(x, y Entry) int { return strings.Compare(x.Entity.Text(), y.Entity.Text()) })

@@ -150,6 +150,7 @@ func useSynonyms(entries []Entry, configs []kmsg.DescribeConfigsResponseResource
 
 // removedKeys has the topic configs that Kafka 4.0 removed. After an upgrade, a topic can still have one, and some releases
 // then refuse every change that does not delete it (KAFKA-19851). Brokers withhold its value, because it has no type.
+// The refusal says "Unknown topic config name", and the change succeeds with a --delete for each such key.
 var removedKeys = []string{"message.downconversion.enable", "message.format.version", "message.timestamp.difference.max.ms"}
 
 // isRemovedKey reports whether the change deletes one of removedKeys, and the brokers no longer know that key.

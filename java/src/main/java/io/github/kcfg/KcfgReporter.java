@@ -22,6 +22,9 @@ import org.apache.kafka.common.metrics.MetricsReporter;
  * {@code Cluster}, whose thread sends the report over a {@code Connection}. The reporter never causes the
  * client to fail. It blocks the client only in close, for at most half a second. If the environment variable
  * KCFG_DISABLED is true, the reporter only keeps the JMX metrics working.
+ *
+ * <p>A shaded Kafka client cannot use this class, because it expects a MetricsReporter from its own renamed package.
+ * Such a client fails to start, with a ClassCastException or NoClassDefFoundError.
  */
 public final class KcfgReporter implements MetricsReporter {
     /**

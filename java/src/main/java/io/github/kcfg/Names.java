@@ -8,6 +8,9 @@ import java.util.regex.Pattern;
 /**
  * Decides which of a client's IDs are withheld. Kafka builds default IDs from other names, and the filter may not
  * recognize a withheld name once it has a prefix or a suffix. name.go in package clientfile has the same rules.
+ *
+ * <p>For example, the default client ID of a transactional producer is "producer-" and its transactional.id. If that
+ * name is withheld, the client ID is withheld too. The application can set client.id to get a visible ID.
  */
 final class Names {
     private static final String UUID = "[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}";

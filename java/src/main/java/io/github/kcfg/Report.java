@@ -243,7 +243,10 @@ final class Report {
             + ",\"processStart\":\"" + PROCESS_START + "\"";
     }
 
-    /** Returns the values that the client uses, for the keys that may be reported. */
+    /**
+     * Returns the values that the client uses, for the keys that may be reported. Where Kafka adjusts a default, the
+     * result can differ from the configuration that the client logs.
+     */
     private Map<String, String> effectiveValues(ConfigDef def) {
         Map<String, String> values = new TreeMap<>();
         // The types before LIST are BOOLEAN, STRING and the numeric types.
@@ -358,7 +361,10 @@ final class Report {
         return json.append('"').toString();
     }
 
-    /** Returns the principal, or null if the configuration does not reveal it. */
+    /**
+     * Returns the principal, or null if the configuration does not reveal it, as with a JAAS file, a delegation token or
+     * a client certificate. A client with neither SASL nor a key store is ANONYMOUS.
+     */
     private String user() {
         if (!formatValue(configs.get("security.protocol")).matches("(?i)SASL.*"))
             return configs.keySet().stream().anyMatch(key -> key.matches("ssl.(keystore|engine).*")) ? null : "ANONYMOUS";

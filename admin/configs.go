@@ -112,6 +112,9 @@ type ConfigAltered struct {
 //
 // A key that cannot be altered while the broker runs causes a *cfgerrors.ReadOnlyConfigError.
 //
+// Errors redact a value only if a broker's message repeats it whole. A message can therefore show a part of a secret, such as
+// one word of a JAAS configuration.
+//
 // It requires the AlterConfigs permission on the topic or group, or on the cluster for other
 // resources.
 func (a *Client) AlterConfigs(ctx context.Context, validateOnly bool, alterations ...ConfigAlteration) ([]ConfigAltered, error) {

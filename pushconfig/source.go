@@ -56,7 +56,8 @@ type Skip struct {
 //
 // NewSource copies the values that can change while the client runs, because a later read would be
 // a data race. The Source therefore does not reflect calls to UpdateFetchMaxBytes. Likewise,
-// bootstrap.servers does not reflect UpdateSeedBrokers.
+// bootstrap.servers does not reflect UpdateSeedBrokers, and auto.offset.reset does not reflect
+// AddConsumePartitions or SetOffsets.
 func NewSource(cl *kgo.Client) *Source {
 	s := &Source{func(opt any) []any { return kgox.ConfiguredValues(cl, opt) }}
 	// UpdateFetchMaxBytes changes these two values.

@@ -84,6 +84,9 @@ func (c *Control) maxVersions() *kversion.Versions {
 
 // brokers returns the cluster ID and the broker addresses that the application's client knows, in random
 // order. Before that client has loaded metadata, the addresses are its seeds.
+//
+// That also holds whenever kgo has forgotten its brokers, and kgo reveals only its original seeds. So after UpdateSeedBrokers, a
+// sync can authenticate and report to the old cluster, and can apply that cluster's overrides.
 func (c *Control) brokers() (cluster string, addrs []string) {
 	cluster, known := kgox.KnownBrokers(c.cfg.Client)
 	for _, b := range known {

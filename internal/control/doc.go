@@ -47,4 +47,47 @@
 // After a failed read or change of overrides, an Operator discovers the cluster again. [OverridesLog], [ReceivedReport],
 // [SupportedConfigs], [CheckRecord], [FilterReason], [Lacks], [Unsupported], [ReportRetention], [TopicsAtRisk],
 // [ErrBusy] and [ErrNoTransactions] belong to this part too.
+//
+// # Format: the records of a client that closes
+//
+// This section and the next add to docs/topics.md, for those who write their own client or tool. When a client closes, it
+// normally writes these records in one batch to its usual partition:
+//
+//  1. A copy of the closed report, with the shared key of [RunOf] as both its record key and its field "instance".
+//  2. The closed report, under the client's instance ID.
+//  3. A tombstone for the instance ID, with the cluster ID in the record header "cluster".
+//
+// There are three exceptions:
+//
+//   - The client omits the tombstone while one of its overrides has a running trial, even if the trial does not select this
+//     client. Compaction then keeps the report that shows how the client ended.
+//   - The client writes only the second record if the closed report has an override with a "problem", has the field
+//     "withheld", or exceeds 32 KiB.
+//   - The client writes only the tombstone if its process has closed too many clients in the last minute. The doc of
+//     Client.Close in package client gives those limits.
+//
+// "closed":true must be the last field of the JSON, without white space, because readers recognize a closed report by its
+// end. A client has stopped once it has written a tombstone or a closed report, even if another report follows.
+//
+// # Format: how far back to read the reports
+//
+// Measure a report's age at the start of your read, by the brokers' clock:
+//
+//   - If the report is not closed, the client is silent after two of its own intervals ("intervalMs"), and the report expires
+//     after four. An expired report that is not closed means that the client was killed.
+//   - A closed report without a "problem" expires after four of the cluster's intervals, or after 5 minutes if that is longer.
+//     A closed report with a "problem" stays among the running clients for four of its own intervals.
+//
+// How far back you must read depends on what you look for:
+//
+//   - To find every running client, read the last four of the cluster's intervals. Read at least 5.5 minutes, because a client
+//     that cannot read the cluster's interval reports every 5 minutes.
+//   - To find stopped applications, read the last 8 days. Read every partition, because a later run may be in any of them.
+//
+// After the interval has changed, some clients still use the old interval. So read back four times the longer of the two
+// intervals. Do that for one hour plus four old intervals after the timestamp of the new header record. After several
+// changes, use the longest interval for which that time has not passed.
+//
+// The record header "replaces" lets a reader skip most older reports; see [pushconfig.Report]. Treat the records of both topics
+// as untrusted, as this package does: it skips invalid records, and limits the memory that it uses for valid ones.
 package control

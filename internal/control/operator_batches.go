@@ -16,7 +16,8 @@ import (
 
 // A change is written in small batches, because Kafka returns the first batch of a Fetch whole, and withholds any
 // response above about 11 seconds of the reader's consumer_byte_rate. One large batch would stop every client with a
-// small quota for good, since the log cleaner never splits a batch.
+// small quota for good, since the log cleaner never splits a batch. An undo does not help such a client, because
+// it only adds records. Only a higher quota does.
 //
 // Storing the change comes first, though, and all batches share writeTimeout. So they grow if time is short, and if
 // that is not enough, the next attempt writes all records at once: see writeAttempts.

@@ -10,7 +10,7 @@ import (
 )
 
 // replacesHeader is a record header of reports. It lists the comma-separated offsets of the client's previous
-// reports in the same partition, which a reader then does not need to fetch.
+// reports in the same partition, which a reader then does not need to fetch. pushconfig.Report has the format.
 const replacesHeader = "replaces"
 
 // clusterHeader is a record header of tombstones. It holds the cluster ID, which a report has in its value.

@@ -17,6 +17,8 @@ import (
 
 // A broker that lags behind can answer DescribeClientConfigs as if an override had been removed. So a client accepts a
 // removal only if a second broker confirms it, or no other broker has that RPC.
+// If the only broker with the RPC lags, as it can early in a rolling upgrade, the client drops the override until a later poll.
+// A changed value needs no confirmation, so any broker that lags can also bring back an override's previous value.
 
 // lacksDescribeFor is how long the retries of a failed poll skip a broker that lacks DescribeClientConfigs. Otherwise,
 // one broker that is down early in an upgrade would make each retry connect to the whole cluster.

@@ -88,6 +88,15 @@ func TestBrokerServesAndLogsTheRPCs(t *testing.T) {
 	assert.Contains(t, errOut.String(), "recreate the 1 override set through the RPCs")
 }
 
+func TestSetupForReportsOnlyWarnsThatOverridesFromTheRPCsAreLost(t *testing.T) {
+	_, addr, _ := startBroker(t, "--port", "0")
+	mustRun(t, "alter", "--bootstrap-server", addr, "--user", "alice", "--set", "acks=all", "--yes")
+	var out bytes.Buffer
+	assert.Equal(t, exitOK, Run(t.Context(), &out, &out, []string{"setup", "--bootstrap-server", addr, "--reports-only"}))
+	assert.Contains(t, out.String(), "they lose the 1 override set through the RPCs")
+	assert.NotContains(t, out.String(), "kcfg alter")
+}
+
 func TestBrokerAutoCreatesTopicsExceptTheKcfgTopics(t *testing.T) {
 	_, addr, _ := startBroker(t, "--port", "0")
 	cl, err := client.New([]kgo.Opt{kgo.SeedBrokers(addr)})

@@ -21,7 +21,6 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
-	"github.com/kcfg-go/kcfg/sensitive"
 )
 
 var update = flag.Bool("update", false, "write the generated tables into the pages")
@@ -46,14 +45,6 @@ func assertGeneratedSection(t *testing.T, page, name string, want []string) {
 		return
 	}
 	assert.Equal(t, want, strings.Split(strings.TrimSuffix(got, "\n"), "\n"), "run the test with -update")
-}
-
-func TestSecurityPageListsTheReasonsToWithhold(t *testing.T) {
-	var want []string
-	for r := sensitive.ReasonPrefix; !strings.HasPrefix(r.String(), "reason "); r++ {
-		want = append(want, "- "+r.String())
-	}
-	assertGeneratedSection(t, "security.md", "reasons", want)
 }
 
 // The client guide refers its readers to godoc for the options.

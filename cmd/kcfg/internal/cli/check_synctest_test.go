@@ -65,6 +65,7 @@ func TestCheckEvaluatesAPropertiesFile(t *testing.T) {
 			assert.Equal(t, exitViolation, r.code)
 			assert.Contains(t, r.out, "acks=all")
 			assert.NotContains(t, r.out+r.err, "hunter2")
+			assert.NotContains(t, r.out, "owner ,", "a file's client has no owner")
 		}
 		file := filepath.Join(t.TempDir(), "file")
 		check := func(content string, flags ...string) string {

@@ -406,7 +406,7 @@ func TestAGuardRefusesACanaryIntoWhichAClientCanRestart(t *testing.T) {
 	for _, target := range []string{"--all-users", "--all-users --client-id orders"} {
 		withTwoCanaryUsers(t, func(fx *fixture) {
 			removal := "alter --yes --delete acks --percent 30 " + target
-			fx.assertRefused(removal+"", exitFailed, "to proceed anyway, add --force violation\nForce violation only if you accept the risk")
+			fx.assertRefused(removal+"", exitFailed, "to proceed anyway, add --force violation\nForce violation only if you accept")
 			assert.Contains(fx, fx.mustRunLine(removal+" --max-clients 1 --force violation"), warning)
 		})
 	}

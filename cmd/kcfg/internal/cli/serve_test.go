@@ -50,7 +50,7 @@ func TestServeRejectsInvalidFlags(t *testing.T) {
 	for args, want := range map[string]string{
 		"--listen :8443":             "pass --no-auth",
 		"--listen 8443":              "missing port",
-		"--page-cert none":           "--page-cert and --page-key",
+		"--page-cert none":           "--page-cert and --page-key must be used together",
 		"--password-file " + empty:   "a file that contains a password",
 		"--page-client-ca " + empty:  "--page-client-ca: the file is empty",
 		"--rules " + empty + ".yaml": "no such file",

@@ -8,11 +8,11 @@ import (
 // safeToForce gives the condition under which an operator may bypass a guard. It omits the guards for broker-side configs and
 // for the interval, because each of their findings names its own condition.
 var safeToForce = map[string]string{
-	unknownTarget: "the name is right, and no producer that kcfg cannot see needs an acks=all that you remove",
+	unknownTarget: "the name is right; to remove acks=all, also make sure that no job still needs it",
 	RefusedByAll:  "the value is for clients that start later",
 	acksZero:      "you can afford to lose records",
 	lateHeartbeat: "you accept that one late heartbeat can evict a member",
-	newViolation:  "you accept the risk that the rule describes",
+	newViolation:  "you accept that clients violate the rule",
 	weakerCodec:   "the larger batches fit the topic's max.message.bytes",
 	stalledFetch:  "each fetch covers enough partitions to reach fetch.min.bytes",
 	busyFetch:     "the brokers can take that load",

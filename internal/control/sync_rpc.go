@@ -59,8 +59,7 @@ func (e *RejectedPushError) Unwrap() error { return e.error }
 // pollOverRPC requests the client's overrides. The RPCs carry no fallback values and no times, so it derives
 // both from the previous poll. Values that change between two polls count as one change.
 //
-// A client that starts after a change therefore knows no fallback, and cannot tell that the change is recent. It does not poll
-// faster, so a rollback can take a whole interval to reach it.
+// A client that starts after a change therefore knows neither its fallback nor its time.
 func (s *Session) pollOverRPC(ctx context.Context, accepts []string) ([]dynconfig.Override, error) {
 	if !s.PolledIdentity().KeepsOverridesOf(s.rpc.lastIdentity) {
 		s.rpc.lastOverrides = nil

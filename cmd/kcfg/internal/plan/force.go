@@ -9,13 +9,13 @@ import (
 // for the interval, because each of their findings names its own condition.
 var safeToForce = map[string]string{
 	unknownTarget: "the name is right; to remove acks=all, also make sure that no job still needs it",
-	RefusedByAll:  "the value is for clients that start later",
+	RefusedByAll:  "the value is for clients that start later, or you are about to delete the quota that takes precedence",
 	acksZero:      "you can afford to lose records",
 	lateHeartbeat: "you accept that one late heartbeat can evict a member",
 	newViolation:  "you accept that clients violate the rule",
 	weakerCodec:   "the larger batches fit the topic's max.message.bytes",
 	stalledFetch:  "each fetch covers enough partitions to reach fetch.min.bytes",
-	busyFetch:     "the brokers can take that load",
+	busyFetch:     "the brokers can take the load of the extra fetches",
 	failingValue:  "you have removed the cause of the failure",
 	endlessTrial:  "you do not want an automatic rollback",
 	shortTrial:    "you accept that some clients miss the trial",

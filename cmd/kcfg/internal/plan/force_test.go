@@ -19,7 +19,7 @@ func TestEveryGuardSaysWhenItIsSafeToForce(t *testing.T) {
 }
 
 func TestForceAdviceHasALineForEachGuard(t *testing.T) {
-	assert.Equal(t, "\nForce acks-0 only if you can afford to lose records.\nForce busy-fetch only if the brokers can take that load.",
-		ForceAdvice([]string{acksZero, busyFetch}))
+	assert.Equal(t, "\nForce acks-0 only if you can afford to lose records.\nForce short-trial only if you accept that some clients miss the trial.",
+		ForceAdvice([]string{acksZero, shortTrial}))
 	assert.Contains(t, ForceAdvice([]string{unknownTarget}), "kcfg acls --help")
 }

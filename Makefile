@@ -88,7 +88,7 @@ release: ## build the Linux, macOS and Windows archives, the jar and checksums i
 newest: ## run the library's tests against the newest franz-go
 	.ci/newest
 
-ci: ## run the checks that every change must pass (about 25 minutes)
+ci: ## run the checks that every change must pass (about 40 minutes with empty caches)
 	.ci/run
 
 ci-full: ## run all checks, as is done weekly and before a release (an hour or more)

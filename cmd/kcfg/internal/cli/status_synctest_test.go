@@ -500,8 +500,8 @@ func TestAClientThatClosedBeforeACanaryIsNoMemberOfIt(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")
 		fx.mustRunLine("alter --user bob --set acks=all --yes --force unknown-target")
-		fx.failAndClose(fx.newClientIn(1, "bob", kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.RecordRetries(3), kgo.ConsumeTopics("orders")))
-		fx.newClientIn(0, "alice", kgo.ConsumeTopics("orders"))
+		fx.failAndClose(fx.newClientIn(0, "bob", kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.RecordRetries(3), kgo.ConsumeTopics("orders")))
+		fx.newClientIn(1, "alice", kgo.ConsumeTopics("orders")) // any percentage that selects this client also selects bob's
 		time.Sleep(time.Minute)
 		fx.mustRunLine("alter --all-users --set fetch.min.bytes=2 --percent 30 --yes")
 		time.Sleep(7 * time.Minute)

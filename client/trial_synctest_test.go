@@ -82,10 +82,18 @@ func TestAConfirmedTrialDoesNotFlap(t *testing.T) {
 func TestCanaryTrialAppliesToAPercentageOfClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
-		startTrial(c, "fetch.min.bytes", "5", dynconfig.Trial{Value: new("9"), Percent: 30})
-		for range 40 {
+		trial := dynconfig.Trial{Value: new("9"), Percent: 30}
+		startTrial(c, "fetch.min.bytes", "5", trial)
+		var selected, others int
+		for selected < 12 || others < 12 { // instance IDs are random
 			cl := c.Client([]kgo.Opt{kgo.ClientID("orders"), kgo.ConsumeTopics("orders")})
 			require.NoError(t, cl.Ping(t.Context()))
+			if trial.Covers(cl.Status().Instance) {
+				selected++
+			} else {
+				others++
+			}
+			require.Less(t, selected+others, 300)
 		}
 		count := func() map[string]int {
 			time.Sleep(2 * minute)
@@ -95,12 +103,9 @@ func TestCanaryTrialAppliesToAPercentageOfClients(t *testing.T) {
 			}
 			return n
 		}
-		n := count()
-		assert.Equal(t, 40, n["5"]+n["9"])
-		assert.Greater(t, n["9"], 2)
-		assert.Greater(t, n["5"], 15)
+		assert.Equal(t, map[string]int{"9": selected, "5": others}, count())
 		startTrial(c, "fetch.min.bytes", "5", dynconfig.Trial{Value: new("9"), Percent: 100})
-		assert.Equal(t, map[string]int{"9": 40}, count())
+		assert.Equal(t, map[string]int{"9": selected + others}, count())
 	})
 }
 

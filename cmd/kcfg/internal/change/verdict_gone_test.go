@@ -3,6 +3,7 @@ package change
 import (
 	"cmp"
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -133,7 +134,7 @@ func TestVerdictAsksHowAClientEndedIfItsReportMayHaveExpiredBetweenTwoReads(t *t
 			changes := []dynconfig.Override{acks(alice, none, all)}
 			w := world{stored: storing(changes), ended: tt.ended, extraErr: tt.err, pause: tt.pause}
 			assert.Regexp(t, tt.want, w.judge(subjectOf(w.change(changes)), []report{producer()}, nil, nil))
-			assert.Equal(t, tt.readsAll, len(w.asked) > 0)
+			assert.Equal(t, tt.readsAll, slices.Contains(w.asked, errNeedsEndings))
 		})
 	}
 }
@@ -232,4 +233,24 @@ func TestVerdictOfStatusFailsForItsTargetATransactionOrRetention(t *testing.T) {
 
 	w.hiddenErr = ErrHidesChange
 	assert.Regexp(t, "^4: an open transaction", w.judge(ofEntity(bob), clients), "the hidden change may have the target")
+}
+
+func TestVerdictFailsWhileClientsCannotReportExceptForARollback(t *testing.T) {
+	const blocked = "^4: replicas are missing$"
+	value, removal := []dynconfig.Override{acks(alice, none, all)}, []dynconfig.Override{acks(alice, all, none)}
+	ofBob := statusOf(func(e dynconfig.Entity) bool { return e == bob })
+	for name, clients := range map[string][]report{"the last report looks healthy": {producer(hasValue)}, "it has expired": nil} {
+		w := world{stored: storing(value)}
+		subjects := []subject{statusOf(nil), subjectOf(w.change(value)), subjectOf(w.retry(value))}
+		for _, s := range subjects {
+			assert.Regexp(t, succeeds, w.judge(s, clients), name)
+		}
+		w.reportsOutage = "replicas are missing"
+		for _, s := range append(subjects, ofBob) { // bob's clients may be among the missing ones
+			assert.Regexp(t, blocked, w.judge(s, clients), name)
+		}
+	}
+
+	w := world{stored: storing(removal), reportsOutage: "replicas are missing"}
+	assert.Regexp(t, succeeds, w.judge(subjectOf(w.change(removal)), []report{producer()}))
 }

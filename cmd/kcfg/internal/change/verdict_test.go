@@ -266,6 +266,8 @@ type world struct {
 	hiddenErr  error
 	lacksUpTo  time.Time // if set, the endings and the past lack earlier reports
 
+	reportsOutage string
+
 	firstRead time.Time     // readAt by default
 	pause     time.Duration // between two reads
 	asked     []missingReadError
@@ -327,6 +329,8 @@ func (w *world) judge(s subject, reads ...[]report) string {
 			e.past = &past{admin.Reports{Closed: w.past, Since: w.lacksUpTo, Truncated: !w.lacksUpTo.IsZero()}, w.extraErr}
 		case errNeedsShortages:
 			e.shortages = new(fleet.Shortages)
+		case errNeedsReportsOutage:
+			e.reportsOutage = &w.reportsOutage
 		case errNeedsSnapshot:
 			e.state.hiddenErr = &w.hiddenErr
 		}

@@ -1081,6 +1081,43 @@ func TestStatusWarnsIfTheReportsTopicNeedsTwoReplicas(t *testing.T) {
 	})
 }
 
+func TestStatusAndWatchesExitWith4WhileTheReportsTopicLacksReplicas(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		const topic, raiseAcks = "_kcfg_clients", "alter --user alice --set acks=all -y --watch"
+		fx.mustRunLine("setup")
+		fx.startProducerIn(0, "alice")
+		time.Sleep(time.Minute)
+		fx.mustRunLine(raiseAcks)
+
+		cl, err := kgo.NewClient(fx.clientOpts...)
+		require.NoError(fx, err)
+		defer cl.Close()
+		metadata, err := control.RequestMetadata(fx.Context(), cl, topic)
+		require.NoError(fx, err)
+		metadata.Topics[0].Partitions[0].Replicas = []int32{0, 1, 2} // of which only the first is in sync
+		intercept(fx, kmsg.Metadata, func(r *kmsg.MetadataRequest) kmsg.Response {
+			if len(r.Topics) != 1 || r.Topics[0].Topic == nil || *r.Topics[0].Topic != topic {
+				return nil
+			}
+			resp := *metadata
+			resp.Version = r.Version
+			return &resp
+		})
+
+		for _, step := range []struct {
+			needed   string
+			wantCode int
+		}{{"1", exitOK}, {"2", exitTimedOut}, {"1", exitOK}} {
+			fx.setTopicConfigs(topic, "min.insync.replicas="+step.needed)
+			for _, line := range []string{"status", "status --watch", raiseAcks} {
+				r := fx.runLine(line)
+				assert.Equal(fx, step.wantCode, r.code, "%s: %s", line, r.err)
+				assert.Equal(fx, r.code != exitOK, strings.Contains(r.err, topic+" has 1 of 3 replicas in sync and needs 2"), line)
+			}
+		}
+	})
+}
+
 const defaultRejectedSeeds = 8
 
 var (

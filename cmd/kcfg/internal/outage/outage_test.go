@@ -104,6 +104,46 @@ func TestAnOperatorEndsAnOutageThatAnOverrideCauses(t *testing.T) {
 }
 
 // The broker unpacks the native library of zstd into its temporary directory. Its gzip needs no such library.
+func TestStatusFailsWhileAnOutageStopsTheReports(t *testing.T) {
+	c := startCluster(t)
+	c.createTopic("orders", 1, 2, 3)
+	c.mustRun("alter --topic _kcfg_clients --set min.insync.replicas=2 --yes")
+	p, cl := c.newProducer("orders-api", "orders")
+	stop := p.sendRegularly()
+	c.awaitReport(cl)
+	const raiseAcks = "alter --client-id orders-api --set acks=all --yes --watch"
+	c.mustRun(raiseAcks)
+	exitsWith := func(want int, text string) func() bool {
+		return func() bool {
+			out, code := c.run("status")
+			return code == want && strings.Contains(out, text)
+		}
+	}
+
+	require.NoError(t, c.Kill(2))
+	c.awaitInSync(2, "orders", "_kcfg_clients", "_kcfg_dynamic_configs")
+	c.await("one missing replica is no problem", exitsWith(0, "applied by 1 of 1"))
+
+	require.NoError(t, c.Kill(3))
+	c.awaitInSync(1, "orders", "_kcfg_clients", "_kcfg_dynamic_configs")
+	c.await("the stuck producer is no longer listed", func() bool {
+		out, _ := c.run("status")
+		return strings.Contains(out, "client matches")
+	})
+	for _, line := range []string{"status", "status --watch", raiseAcks} {
+		out, code := c.run(line)
+		assert.Equal(t, 4, code, line)
+		assert.Contains(t, out, "_kcfg_clients has 1 of 3 replicas in sync and needs 2", line)
+	}
+
+	c.mustRun("alter --topic _kcfg_clients --set min.insync.replicas=1 --yes")
+	c.await("the producer reports its failure", exitsWith(2, "NOT_ENOUGH_REPLICAS"))
+
+	require.NoError(t, c.Restart(t.Context(), 2))
+	c.awaitProgress(p)
+	stop()
+}
+
 func TestACodecThatTheBrokerCannotLoadIsFailing(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	require.NoError(t, os.WriteFile(file, nil, 0o600))

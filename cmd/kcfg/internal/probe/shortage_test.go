@@ -81,3 +81,29 @@ func TestShortagesAreThoseThatALowerSettingEnds(t *testing.T) {
 		assert.Empty(t, Shortages(t.Context(), &scriptedCluster{partitions: partitions, failsAt: failsAt}, failures, nil))
 	}
 }
+
+func TestReportsOutageNeedsAPartitionThatRejectsWrites(t *testing.T) {
+	type partitions = []kmsg.MetadataResponseTopicPartition
+	partition := func(leader int32, inSync, replicas int) kmsg.MetadataResponseTopicPartition {
+		return kmsg.MetadataResponseTopicPartition{Leader: leader, Replicas: make([]int32, replicas), ISR: make([]int32, inSync)}
+	}
+	for name, tt := range map[string]struct {
+		partitions   partitions
+		failsAt      int
+		want         string
+		wantRequests int
+	}{
+		"healthy":                  {partitions{partition(0, 5, 5)}, 0, "^$", 1},
+		"a rolling restart":        {partitions{partition(0, 3, 5), partition(0, 4, 5)}, 0, "^$", 2},
+		"fewer replicas in all":    {partitions{partition(0, 1, 1)}, 0, "^$", 1},
+		"no leader":                {partitions{partition(-1, 1, 5)}, 0, "^$", 1}, // the read of the reports fails instead
+		"no topic":                 {nil, 0, "^$", 1},
+		"one partition is short":   {partitions{partition(0, 4, 5), partition(0, 2, 5), partition(0, 1, 1)}, 0, "^topic a._kcfg_clients has 2 of 5 replicas in sync and needs 3", 2},
+		"the metadata are unknown": {partitions{partition(0, 2, 5)}, 1, "^$", 1},
+		"the setting is unknown":   {partitions{partition(0, 2, 5)}, 2, "^$", 2},
+	} {
+		c := &scriptedCluster{partitions: map[string]partitions{"a._kcfg_clients": tt.partitions}, failsAt: tt.failsAt}
+		assert.Regexp(t, tt.want, ReportsOutage(t.Context(), c, "a."), name)
+		assert.Equal(t, tt.wantRequests, c.requests, name)
+	}
+}

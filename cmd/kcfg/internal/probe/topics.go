@@ -37,6 +37,30 @@ func ReportsWarning(ctx context.Context, cl kmsg.Requestor, prefix string) strin
 		`%s with your usual flags to lower it`, topic, needed, withPrefix(`run "kcfg setup"`, prefix))
 }
 
+// ReportsOutage says so if the reports topic now rejects reports because replicas are missing. It returns "" if the topic
+// accepts them, or if the cluster does not tell. While all replicas are in sync, it sends only one request.
+func ReportsOutage(ctx context.Context, cl kmsg.Requestor, prefix string) string {
+	topic := control.DefaultNames(prefix).Reports
+	resp, err := control.RequestMetadata(ctx, cl, topic)
+	if err != nil || len(resp.Topics) == 0 {
+		return ""
+	}
+	// From Kafka 3.7, a partition with all replicas in sync accepts writes, even if the setting asks for more.
+	partitions := slices.DeleteFunc(resp.Topics[0].Partitions, func(p kmsg.MetadataResponseTopicPartition) bool {
+		return !hasLeader(p) || len(p.ISR) >= len(p.Replicas)
+	})
+	if len(partitions) == 0 {
+		return ""
+	}
+	worst := slices.MinFunc(partitions, byInSync)
+	values, _, _ := MinInSync(ctx, cl, topic)
+	if len(worst.ISR) >= values[topic] {
+		return ""
+	}
+	return fmt.Sprintf(`topic %s has %d of %d replicas in sync and needs %d, so clients cannot report whether an override is failing; `+
+		`see "Clients cannot report" (docs/recovery.md#clients-cannot-report)`, topic, len(worst.ISR), len(worst.Replicas), values[topic])
+}
+
 // withPrefix makes the commands in a message select the topics with a prefix.
 func withPrefix(message, prefix string) string {
 	if prefix == "" {
@@ -80,6 +104,8 @@ func OverridesWarning(ctx context.Context, cl kmsg.Requestor, prefix string) str
 	}
 	return ""
 }
+
+func hasLeader(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader >= 0 && len(p.ISR) > 0 }
 
 func byID(a, b kmsg.MetadataResponseTopicPartition) int     { return int(a.Partition - b.Partition) }
 func byInSync(a, b kmsg.MetadataResponseTopicPartition) int { return len(a.ISR) - len(b.ISR) }
@@ -191,7 +217,7 @@ func Shortages(ctx context.Context, cl kmsg.Requestor, failures []fleet.Failure,
 	worst := make(map[string]kmsg.MetadataResponseTopicPartition)
 	var led []string
 	for _, t := range resp.Topics {
-		partitions := slices.DeleteFunc(slices.Clone(t.Partitions), func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader < 0 || len(p.ISR) == 0 })
+		partitions := slices.DeleteFunc(slices.Clone(t.Partitions), func(p kmsg.MetadataResponseTopicPartition) bool { return !hasLeader(p) })
 		if t.Topic != nil && t.ErrorCode == 0 && len(partitions) > 0 {
 			worst[*t.Topic] = slices.MinFunc(partitions, byInSync)
 			led = append(led, *t.Topic)

@@ -108,7 +108,7 @@ func TestVerdictReadsThePastOnlyForARollbackWithoutAClient(t *testing.T) {
 			changes := []dynconfig.Override{acks(orders, all, none), acks(job, all, none)}
 			w := world{stored: storing(changes), past: tt.past, extraErr: tt.err}
 			assert.Regexp(t, tt.want, w.judge(subjectOf(w.change(changes)), tt.clients))
-			assert.Equal(t, tt.skipsPast, len(w.asked) == 0)
+			assert.Equal(t, tt.skipsPast, !slices.Contains(w.asked, errNeedsPast))
 			assert.Regexp(t, succeeds, w.judge(statusOf(nil), tt.clients))
 			assert.Regexp(t, succeeds, w.judge(subjectOf(w.retry(nil)), tt.clients), "a command without an override")
 		})
@@ -235,7 +235,7 @@ func TestVerdictOfStatusFailsForItsTargetATransactionOrRetention(t *testing.T) {
 	assert.Regexp(t, "^4: an open transaction", w.judge(ofEntity(bob), clients), "the hidden change may have the target")
 }
 
-func TestVerdictFailsWhileClientsCannotReportExceptForARollback(t *testing.T) {
+func TestVerdictFailsWhileClientsCannotReport(t *testing.T) {
 	const blocked = "^4: replicas are missing$"
 	value, removal := []dynconfig.Override{acks(alice, none, all)}, []dynconfig.Override{acks(alice, all, none)}
 	ofBob := statusOf(func(e dynconfig.Entity) bool { return e == bob })
@@ -251,6 +251,9 @@ func TestVerdictFailsWhileClientsCannotReportExceptForARollback(t *testing.T) {
 		}
 	}
 
-	w := world{stored: storing(removal), reportsOutage: "replicas are missing"}
-	assert.Regexp(t, succeeds, w.judge(subjectOf(w.change(removal)), []report{producer()}))
+	withoutValue := []report{producer()}
+	w := world{stored: storing(value), reportsOutage: "replicas are missing"}
+	assert.Regexp(t, "^4: replicas are missing\n.*still pending", w.judge(subjectOf(w.change(value)), withoutValue))
+	w.stored = storing(removal)
+	assert.Regexp(t, blocked, w.judge(subjectOf(w.change(removal)), withoutValue), "the client may have got the value since its report")
 }

@@ -103,7 +103,6 @@ func TestAnOperatorEndsAnOutageThatAnOverrideCauses(t *testing.T) {
 	assert.Zero(t, c.countLost(p))
 }
 
-// The broker unpacks the native library of zstd into its temporary directory. Its gzip needs no such library.
 func TestStatusFailsWhileAnOutageStopsTheReports(t *testing.T) {
 	c := startCluster(t)
 	c.createTopic("orders", 1, 2, 3)
@@ -136,7 +135,9 @@ func TestStatusFailsWhileAnOutageStopsTheReports(t *testing.T) {
 		assert.Contains(t, out, "_kcfg_clients has 1 of 3 replicas in sync and needs 2", line)
 	}
 
-	c.mustRun("alter --topic _kcfg_clients --set min.insync.replicas=1 --yes")
+	const lower = "alter --topic _kcfg_clients --set min.insync.replicas=1"
+	c.await("status gives the remedy", exitsWith(4, "kcfg "+lower))
+	c.mustRun(lower + " --yes")
 	c.await("the producer reports its failure", exitsWith(2, "NOT_ENOUGH_REPLICAS"))
 
 	require.NoError(t, c.Restart(t.Context(), 2))
@@ -144,6 +145,7 @@ func TestStatusFailsWhileAnOutageStopsTheReports(t *testing.T) {
 	stop()
 }
 
+// The broker unpacks the native library of zstd into its temporary directory. Its gzip needs no such library.
 func TestACodecThatTheBrokerCannotLoadIsFailing(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	require.NoError(t, os.WriteFile(file, nil, 0o600))

@@ -26,6 +26,9 @@ import (
 
 // ReportsWarning returns a warning if the reports topic needs more than one replica, or else "". Such a topic
 // rejects the report of a failing override during the very outage that the report is about.
+//
+// The advice is not "kcfg setup", which would also raise the setting of the overrides topic. An operator may have lowered
+// that one to roll back during the outage.
 func ReportsWarning(ctx context.Context, cl kmsg.Requestor, prefix string) string {
 	topic := control.DefaultNames(prefix).Reports
 	values, _, _ := MinInSync(ctx, cl, topic)
@@ -34,18 +37,22 @@ func ReportsWarning(ctx context.Context, cl kmsg.Requestor, prefix string) strin
 		return ""
 	}
 	return fmt.Sprintf(`topic %s has min.insync.replicas=%d, so clients cannot report a failing override while replicas are missing; `+
-		`%s with your usual flags to lower it`, topic, needed, withPrefix(`run "kcfg setup"`, prefix))
+		`to lower it, run "kcfg alter %s --set min.insync.replicas=1"`, topic, needed, output.Flag("topic", topic))
 }
 
-// ReportsOutage says so if the reports topic now rejects reports because replicas are missing. It returns "" if the topic
-// accepts them, or if the cluster does not tell. While all replicas are in sync, it sends only one request.
+// ReportsOutage returns a message if replicas are missing, and the reports topic therefore rejects reports, or may do so.
+// Otherwise, it returns "". While all replicas are in sync, it sends only one request.
+//
+// If the cluster denies or omits the setting, it assumes the value that "kcfg setup" sets. Otherwise, every rolling restart
+// would raise an alarm.
 func ReportsOutage(ctx context.Context, cl kmsg.Requestor, prefix string) string {
 	topic := control.DefaultNames(prefix).Reports
 	resp, err := control.RequestMetadata(ctx, cl, topic)
 	if err != nil || len(resp.Topics) == 0 {
 		return ""
 	}
-	// From Kafka 3.7, a partition with all replicas in sync accepts writes, even if the setting asks for more.
+	// From Kafka 3.7, a partition with all replicas in sync accepts writes, even if the setting asks for more. Before, such
+	// a topic never accepts a report. That is no outage, and ReportsWarning covers it.
 	partitions := slices.DeleteFunc(resp.Topics[0].Partitions, func(p kmsg.MetadataResponseTopicPartition) bool {
 		return !hasLeader(p) || len(p.ISR) >= len(p.Replicas)
 	})
@@ -53,12 +60,15 @@ func ReportsOutage(ctx context.Context, cl kmsg.Requestor, prefix string) string
 		return ""
 	}
 	worst := slices.MinFunc(partitions, byInSync)
-	values, _, _ := MinInSync(ctx, cl, topic)
-	if len(worst.ISR) >= values[topic] {
-		return ""
+	inSync := fmt.Sprintf("topic %s has %d of %d replicas in sync", topic, len(worst.ISR), len(worst.Replicas))
+	const manual = `see "Clients cannot report" (docs/recovery.md#clients-cannot-report)`
+	switch values, _, err := MinInSync(ctx, cl, topic); {
+	case err != nil:
+		return fmt.Sprintf("%s, and the request for its min.insync.replicas has failed, so clients may be unable to report; try again, or %s", inSync, manual)
+	case len(worst.ISR) < values[topic]:
+		return fmt.Sprintf("%s and needs %d, so clients cannot report their state; %s", inSync, values[topic], manual)
 	}
-	return fmt.Sprintf(`topic %s has %d of %d replicas in sync and needs %d, so clients cannot report whether an override is failing; `+
-		`see "Clients cannot report" (docs/recovery.md#clients-cannot-report)`, topic, len(worst.ISR), len(worst.Replicas), values[topic])
+	return ""
 }
 
 // withPrefix makes the commands in a message select the topics with a prefix.

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"net"
 	"slices"
@@ -29,6 +30,7 @@ import (
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/change"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/internal/testenv"
@@ -1115,6 +1117,28 @@ func TestStatusAndWatchesExitWith4WhileTheReportsTopicLacksReplicas(t *testing.T
 				assert.Equal(fx, r.code != exitOK, strings.Contains(r.err, topic+" has 1 of 3 replicas in sync and needs 2"), line)
 			}
 		}
+	})
+}
+
+func TestAnInterruptedWatchExitsWith4AndSaysHowToResumeIt(t *testing.T) {
+	const raiseAcks, interrupted = "alter --user alice --set acks=all -y --watch", `the watch was interrupted; run "kcfg status --watch"`
+	withCluster(t, func(fx *fixture) {
+		interrupt := func(line string) string {
+			ctx, cancel := context.WithCancel(fx.Context())
+			time.AfterFunc(time.Second, cancel)
+			var stderr strings.Builder
+			a := &app{errOut: &stderr, printer: output.Printer{Out: io.Discard}, kopts: fx.clientOpts, osUser: anonymous}
+			assert.Equal(fx, exitTimedOut, a.run(ctx, strings.Fields(line)), line)
+			return stderr.String()
+		}
+		fx.mustRun("setup")
+		fx.produceReports(reportIn(0, "alice"))
+		assert.Contains(fx, interrupt(raiseAcks), "the change is stored, but "+interrupted)
+		assert.Equal(fx, []string{"acks=all"}, fx.storedValues())
+		assert.Contains(fx, interrupt("status --watch"), interrupted)
+
+		fx.ignoreRequests(kmsg.Fetch)
+		assert.Contains(fx, interrupt("status --watch"), interrupted, "during a read")
 	})
 }
 

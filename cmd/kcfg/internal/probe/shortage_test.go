@@ -100,6 +100,7 @@ func TestReportsOutageNeedsAPartitionThatRejectsWrites(t *testing.T) {
 		"no topic":                 {nil, 0, "^$", 1},
 		"one partition is short":   {partitions{partition(0, 4, 5), partition(0, 2, 5), partition(0, 1, 1)}, 0, "^topic a._kcfg_clients has 2 of 5 replicas in sync and needs 3", 2},
 		"the metadata are unknown": {partitions{partition(0, 2, 5)}, 1, "^$", 1},
+		"unknown during a restart": {partitions{partition(0, 4, 5)}, 2, "^$", 2},
 		"the setting is unknown":   {partitions{partition(0, 2, 5)}, 2, "2 of 5 replicas in sync, .* may be unable to report", 2},
 	} {
 		c := &scriptedCluster{partitions: map[string]partitions{"a._kcfg_clients": tt.partitions}, failsAt: tt.failsAt}

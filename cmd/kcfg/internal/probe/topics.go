@@ -63,8 +63,8 @@ func ReportsOutage(ctx context.Context, cl kmsg.Requestor, prefix string) string
 	inSync := fmt.Sprintf("topic %s has %d of %d replicas in sync", topic, len(worst.ISR), len(worst.Replicas))
 	const manual = `see "Clients cannot report" (docs/recovery.md#clients-cannot-report)`
 	switch values, _, err := MinInSync(ctx, cl, topic); {
-	case err != nil:
-		return fmt.Sprintf("%s, and the request for its min.insync.replicas has failed, so clients may be unable to report; try again, or %s", inSync, manual)
+	case err != nil && len(worst.ISR) < len(worst.Replicas)-1: // a rolling restart takes only one replica at a time
+		return fmt.Sprintf(`%s, and the request for its min.insync.replicas has failed, so clients may be unable to report; run "kcfg status", or %s`, inSync, manual)
 	case len(worst.ISR) < values[topic]:
 		return fmt.Sprintf("%s and needs %d, so clients cannot report their state; %s", inSync, values[topic], manual)
 	}

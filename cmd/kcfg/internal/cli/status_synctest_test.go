@@ -1137,6 +1137,15 @@ func TestAnInterruptedWatchExitsWith4AndSaysHowToResumeIt(t *testing.T) {
 		assert.Equal(fx, []string{"acks=all"}, fx.storedValues())
 		assert.Contains(fx, interrupt("status --watch"), interrupted)
 
+		// The override is applied, so only the last check keeps this watch from succeeding.
+		fx.produceReports(reportIn(0, "alice", acksAllApplied()))
+		fx.mustRunLine(raiseAcks)
+		fx.kfake.ControlKey(kmsg.Metadata.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			topics := r.(*kmsg.MetadataRequest).Topics
+			return nil, nil, len(topics) == 1 && topics[0].Topic != nil && *topics[0].Topic == "_kcfg_clients"
+		})
+		assert.Contains(fx, interrupt(raiseAcks), interrupted, "during the last check")
+
 		fx.ignoreRequests(kmsg.Fetch)
 		assert.Contains(fx, interrupt("status --watch"), interrupted, "during a read")
 	})

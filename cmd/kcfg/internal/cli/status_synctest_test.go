@@ -1072,7 +1072,7 @@ func TestStatusWarnsIfTheReportsTopicNeedsTwoReplicas(t *testing.T) {
 		fx.mustRunLine(raise)
 		r := fx.runLine(status)
 		assert.Equal(t, exitOK, r.code)
-		assert.Regexp(t, `a._kcfg_clients has min.insync.replicas=2.*"kcfg alter --topic a._kcfg_clients --set min.insync.replicas=1[ "]`, r.err)
+		assert.Regexp(t, `a._kcfg_clients has min.insync.replicas=2.*"kcfg alter --topic=a._kcfg_clients --set min.insync.replicas=1[ "]`, r.err)
 
 		fx.mustRunLine(setup)
 		fx.mustRunLine(status) // requires that there is no warning

@@ -135,7 +135,7 @@ func TestStatusFailsWhileAnOutageStopsTheReports(t *testing.T) {
 		assert.Contains(t, out, "_kcfg_clients has 1 of 3 replicas in sync and needs 2", line)
 	}
 
-	const lower = "alter --topic _kcfg_clients --set min.insync.replicas=1"
+	const lower = "alter --topic=_kcfg_clients --set min.insync.replicas=1"
 	c.await("status gives the remedy", exitsWith(4, "kcfg "+lower))
 	c.mustRun(lower + " --yes")
 	c.await("the producer reports its failure", exitsWith(2, "NOT_ENOUGH_REPLICAS"))

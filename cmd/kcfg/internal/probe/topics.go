@@ -37,7 +37,7 @@ func ReportsWarning(ctx context.Context, cl kmsg.Requestor, prefix string) strin
 		return ""
 	}
 	return fmt.Sprintf(`topic %s has min.insync.replicas=%d, so clients cannot report a failing override while replicas are missing; `+
-		`to lower it, run "kcfg alter %s --set min.insync.replicas=1"`, topic, needed, output.Flag("topic", topic))
+		`to lower it, run "kcfg alter --topic=%s --set min.insync.replicas=1"`, topic, needed, topic)
 }
 
 // ReportsOutage returns a message if replicas are missing, and the reports topic therefore rejects reports, or may do so.

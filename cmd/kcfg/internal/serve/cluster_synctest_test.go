@@ -177,11 +177,11 @@ func TestHarmfulSettingsOfBothTopicsAreShownUntilSetupRuns(t *testing.T) {
 		require.NoError(t, err)
 		for range 2 {
 			assert.Regexp(t, "_kcfg_dynamic_configs has cleanup.policy=delete.*kcfg setup", read())
-			assert.Regexp(t, "_kcfg_clients has min.insync.replicas=2.*kcfg alter --topic _kcfg_clients", read())
+			assert.Regexp(t, "_kcfg_clients has min.insync.replicas=2.*kcfg alter --topic=_kcfg_clients", read())
 		}
 		_, err = adm.Setup(t.Context(), admin.Setup{})
 		require.NoError(t, err)
-		assert.NotRegexp(t, "kcfg setup|kcfg alter --topic _kcfg_clients", read())
+		assert.NotRegexp(t, "kcfg setup|kcfg alter --topic=_kcfg_clients", read())
 		assert.Len(t, logged, 2)
 	})
 }

@@ -10,7 +10,7 @@ import (
 )
 
 func TestVerdictFailsARollbackWhoseNewestClientMayBeMissingFromThePast(t *testing.T) {
-	const truncated = "^4: no client has confirmed the rollback of acks for user alice, and .* too many to keep"
+	const truncated = "^4: no client has reported the rollback of acks for user alice, and .* too many to keep"
 	for name, tt := range map[string]struct {
 		past []report
 		want string
@@ -42,6 +42,6 @@ func TestVerdictKeepsTheWarningOfIncompleteReportsBesideAnother(t *testing.T) {
 	changes[1].Key, changes[1].Standing = dynconfig.FetchMinBytes, new("2") // which no client uses
 	w := world{stored: storing(changes), lacksUpTo: readAt}
 	clients := []report{producer(hasValue)}
-	assert.Regexp(t, "^0: no client has confirmed.*; the reports may not reach back", w.judge(subjectOf(w.change(changes)), clients))
+	assert.Regexp(t, "^0: no client has reported.*; the reports may not reach back", w.judge(subjectOf(w.change(changes)), clients))
 	assert.Regexp(t, "^0: the reports may not reach back", w.judge(subjectOf(w.change(changes[:1])), clients))
 }

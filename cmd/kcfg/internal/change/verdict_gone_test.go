@@ -85,7 +85,7 @@ func TestVerdictNeedsAClientForTheValueThatReplacesAFailingOneButNotForAnUndo(t 
 }
 
 func TestVerdictReadsThePastOnlyForARollbackWithoutAClient(t *testing.T) {
-	const unreached = "^4: no client has confirmed the rollback of acks for user alice, client-id orders, .*stopped reporting, such as orders on host-pod"
+	const unreached = "^4: no client has reported the rollback of acks for user alice, client-id orders, .*stopped reporting, such as orders on host-pod"
 	earlier, later, other := running(-3*time.Hour, -2*time.Hour), running(-3*time.Hour, -time.Hour), named("other", true)
 	ofJob, lacksKey := func(r *report) { r.ClientID = "job" }, func(r *report) { r.Configs = nil }
 	for name, tt := range map[string]struct {

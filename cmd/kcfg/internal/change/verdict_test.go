@@ -78,7 +78,7 @@ func reporting(value string, state pushconfig.State, inForce string) func(*repor
 func TestVerdict(t *testing.T) {
 	const (
 		ok           = "^0: $"
-		unconfirmed  = "^0: no client has confirmed the change of acks for user "
+		unconfirmed  = "^0: no client has reported the change of acks for user "
 		failing      = "^2: the override of acks for user alice is failing"
 		refusing     = "^2: some clients refused"
 		pending      = "^4: an override is still pending"
@@ -89,7 +89,7 @@ func TestVerdict(t *testing.T) {
 		untested     = "^4: the trial of acks for user .* is untested"
 		unusable     = "^4: no client can use acks for user "
 		lost         = "^4: .*has lost 1 of 1 client.*host-pod"
-		unreached    = "^4: no client has confirmed the rollback of acks for user alice.* are silent"
+		unreached    = "^4: no client has reported the rollback of acks for user alice.* are silent"
 		inapplicable = "^4: acks for user .* is not applicable to its clients"
 	)
 	var (

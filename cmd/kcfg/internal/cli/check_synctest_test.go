@@ -340,7 +340,7 @@ const (
 	fixJob      = "alter --user alice --client-id job --set acks=all --yes"
 	unfixJob    = "alter --user alice --client-id job --delete acks --yes"
 	forceTarget = " --force unknown-target"
-	unconfirmed = "no client has confirmed the change"
+	unconfirmed = "no client has reported the change"
 )
 
 // jobReport returns the closed report of a producer of alice with acks=1. If modify is not nil, it edits the report.

@@ -114,7 +114,7 @@ func TestStatusGivesTheConfiguredValuesThatDiffer(t *testing.T) {
 
 func TestStatusSaysThatAJobHasUsedAnOverride(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
-		const unconfirmed = "no client has confirmed"
+		const unconfirmed = "no client has reported"
 		runJob := func(instance string, modify func(*pushconfig.Report)) string {
 			time.Sleep(time.Second)
 			r := producerReport(instance, modify)

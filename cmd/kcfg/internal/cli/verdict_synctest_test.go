@@ -68,7 +68,7 @@ func TestARollbackFailsItsWatchIfItsClientsHaveStoppedReporting(t *testing.T) {
 					fx.mustRunLine(setAcksAll + " -y")
 					fx.produceReports(usingAcksAll(first), usingAcksAll(second))
 					time.Sleep(outage)
-					fx.assertExit(rollback+" -y --watch", exitTimedOut, "the change is stored, but no client has confirmed the rollback.*"+cause+", such as orders on host-")
+					fx.assertExit(rollback+" -y --watch", exitTimedOut, "the change is stored, but no client has reported the rollback.*"+cause+", such as orders on host-")
 					stored := fx.storedOverrides()
 					assert.True(fx, stored.Header.Suspended || len(stored.All) == 0)
 				})

@@ -68,6 +68,46 @@ func TestHistoryKeepsAPermanentValueThatWasSetWithAnUndoneTrial(t *testing.T) {
 	})
 }
 
+func TestHistoryCallsATrialUndoneOnlyIfItsValueDidNotLast(t *testing.T) {
+	const (
+		trial   = "alter --user app --set fetch.min.bytes=2 --for 1h" + unguarded
+		extend  = "alter --user app --set fetch.min.bytes=2 --for 90m" + unguarded
+		other   = "alter --user app --set fetch.min.bytes=3" + unguarded
+		confirm = confirmUnwatched
+	)
+	for name, tt := range map[string]struct {
+		steps []string // after the start of the trial
+		want  bool
+	}{
+		"confirmed":                {[]string{confirm, "2h"}, false},
+		"extended and confirmed":   {[]string{extend, "70m", confirm, "2h"}, false},
+		"confirmed, then replaced": {[]string{confirm, other, "2h"}, false},
+		"extended and running":     {[]string{extend, "70m"}, false},
+
+		"expired":                    {[]string{"2h"}, true},
+		"extended and expired":       {[]string{extend, "2h"}, true},
+		"replaced":                   {[]string{other, "2h"}, true},
+		"set after its end":          {[]string{"2h", "alter --user app --set fetch.min.bytes=2" + unguarded}, true},
+		"confirmed, then undone":     {[]string{confirm, "2h", "undo LAST -y"}, true},
+		"undone after another trial": {[]string{confirm, other + " --for 1h", "2h", "undo LAST -y"}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withCluster(t, func(fx *fixture) {
+				for _, step := range append([]string{"setup", trial}, tt.steps...) {
+					if pause, err := time.ParseDuration(step); err == nil {
+						time.Sleep(pause)
+					} else {
+						fx.mustRunLine(step)
+					}
+				}
+				var listed struct{ History []struct{ Undone bool } }
+				require.NoError(fx, json.Unmarshal([]byte(fx.mustRunLine("history -o json")), &listed))
+				assert.Equal(fx, tt.want, listed.History[len(listed.History)-2].Undone, fx.mustRun("history"))
+			}, kfake.BrokerConfigs(map[string]string{"log.cleaner.backoff.ms": "31536000000"}))
+		})
+	}
+}
+
 func TestHistoryNamesTheOSUserOfAnAnonymousConnection(t *testing.T) {
 	name := fmt.Sprint("uid-", os.Getuid())
 	if local, err := user.Current(); err == nil {

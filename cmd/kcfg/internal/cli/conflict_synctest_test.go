@@ -7,7 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"slices"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -21,22 +21,16 @@ import (
 )
 
 func TestApplySkipsAnEntryThatConflictsWithAChangeByHand(t *testing.T) {
-	const timedTrial = setByHand + "9 --percent 50 --force short-trial --for "
 	for name, tt := range map[string]struct {
 		steps      []string
 		last, want string
 	}{
-		"an older pull request":         {[]string{"value: 3", setByHand + "7"}, "value: 5", "7"},
-		"a rerun":                       {[]string{"value: 5", "value: 3", setByHand + "7"}, "value: 5", "7"},
-		"a deleted entry":               {[]string{"value: 3", setByHand + "7"}, "", "7"},
-		"a fix that no file has":        {[]string{setByHand + "7"}, "value: 5", "7"},
-		"an edit beneath a trial":       {[]string{"value: 3", setByHand + "9 --percent 50"}, "value: 5", "3 9@50"},
-		"an undone trial after its end": {[]string{"value: 3", timedTrial + "6m", undoStep}, "value: 9", "3"},
-		"the first of two undos":        {[]string{"value: 3", setByHand + "7", setByHand + "9", "undo LAST -y", "undo LAST -y"}, "value: 9", "3"},
-		"an undo before a trial":        {[]string{"value: 3", setByHand + "8", undoStep, timedTrial + "4m"}, "value: 8", "3"},
-		"a value that was set back":     {[]string{"value: 3", setByHand + "7", setByHand + "3"}, "value: 7", "3"},
-		"an undo back to a hotfix":      {[]string{"value: 3", setByHand + "7", setByHand + "9", undoStep}, "value: 9", "7"},
-		"an undo on top of a hotfix":    {[]string{"value: 3", setByHand + "7", setByHand + "9", undoStep, "value: 7"}, "value: 9", "7"},
+		"an older pull request":    {[]string{"value: 3", setByHand + "7"}, "value: 5", "7"},
+		"a rerun":                  {[]string{"value: 5", "value: 3", setByHand + "7"}, "value: 5", "7"},
+		"a deleted entry":          {[]string{"value: 3", setByHand + "7"}, "", "7"},
+		"a fix that no file has":   {[]string{setByHand + "7"}, "value: 5", "7"},
+		"an edit beneath a trial":  {[]string{"value: 3", setByHand + "9 --percent 50"}, "value: 5", "3 9@50"},
+		"an undo back to a hotfix": {[]string{"value: 3", setByHand + "7", setByHand + "9", undoStep}, "value: 9", "7"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFetchingClient(t, func(fx *fixture, merge func(string) string) {
@@ -46,10 +40,7 @@ func TestApplySkipsAnEntryThatConflictsWithAChangeByHand(t *testing.T) {
 					r := fx.runLine(merge(tt.last) + flags)
 					assert.Equal(fx, exitFailed, r.code, r.out+r.err)
 					assert.Regexp(fx, `changed by hand at 2000\S+ \(by oncall\S*: incident\), so the file's edit is skipped`, r.out)
-					assert.Regexp(fx, `"kcfg alter".*--overwrite reverts every change by hand`, r.err)
-					isUndo := strings.Contains(name, "undo")
-					assert.Equal(fx, !isUndo, strings.Contains(r.err, "a file that agrees"), r.err)
-					assert.Equal(fx, isUndo, strings.Contains(r.out, "what it undid until 2000-01-31T"), r.out)
+					assert.Regexp(fx, `a file that agrees.*"kcfg alter".*--overwrite reverts every change by hand`, r.err)
 					assert.NotContains(fx, r.out, "nothing to change")
 				}
 				assert.Equal(fx, tt.want, fx.storedSetting())
@@ -105,27 +96,54 @@ func TestAFileLeavesATrialByHandAloneThatHasTheValueOfItsEarlierOne(t *testing.T
 	}
 }
 
-func TestAnUndoneValueReturnsWithAlterOrAtTheGivenTime(t *testing.T) {
-	for _, wayOut := range []func(*fixture, time.Time){
-		func(fx *fixture, _ time.Time) { fx.mustRunLine(setByHand + "7" + unguarded) },
-		func(_ *fixture, end time.Time) { time.Sleep(time.Until(end) + time.Second) },
+func TestAFileAdoptsAValueThatWasTakenBackByHand(t *testing.T) {
+	for name, tt := range map[string]struct {
+		steps       []string
+		entry, want string
+	}{
+		"an undone hotfix":           {[]string{"value: 3", setByHand + "7", undoStep}, "value: 7", "7"},
+		"that after another merge":   {[]string{"value: 3", setByHand + "7", undoStep, "value: 3"}, "value: 7", "7"},
+		"a hotfix that was set back": {[]string{"value: 3", setByHand + "7", setByHand + "3"}, "value: 7", "7"},
+		"the first of two undos":     {[]string{"value: 3", setByHand + "7", setByHand + "9", "undo LAST -y", "undo LAST -y"}, "value: 9", "9"},
+		"an undo on top of a hotfix": {[]string{"value: 3", setByHand + "7", setByHand + "9", undoStep, "value: 7"}, "value: 9", "9"},
+		"an undone removal":          {[]string{"value: 3", deleteByHand, undoStep}, "", ""},
+		"an undone confirmation": {
+			[]string{"value: 3", setByHand + "9 --percent 50", "confirm -y --user alice --force untested-trial", undoStep}, "value: 9", "9",
+		},
 	} {
-		withCluster(t, func(fx *fixture) {
-			merge := func(value string) string {
-				return "apply " + fx.writeTempFile(modelEntry{value: value}.file()) + unguarded
-			}
-			for _, line := range []string{"setup", merge("3"), setByHand + "7" + unguarded, "undo LAST -y", merge("3")} {
-				fx.mustRunLine(line)
-			}
-			_, end, _ := strings.Cut(fx.assertExit(merge("7"), exitFailed, `use "kcfg alter"`).out, "undid until ")
-			at, err := time.Parse(time.RFC3339, strings.SplitN(end, ".", 2)[0])
-			require.NoError(fx, err)
-			time.Sleep(time.Until(at) - time.Minute)
-			fx.assertExit(merge("7"), exitFailed, "was undone")
-			wayOut(fx, at)
-			fx.mustRunLine(merge("7"))
-			assert.Equal(fx, "7", fx.storedSetting())
-		}, kfake.BrokerConfigs(map[string]string{"log.cleaner.backoff.ms": "31536000000"}))
+		t.Run(name, func(t *testing.T) {
+			withFetchingClient(t, func(fx *fixture, merge func(string) string) {
+				fx.runSteps(merge, tt.steps...)
+				assert.NotContains(fx, fx.mustRunLine(merge(tt.entry)), "by hand")
+				assert.Equal(fx, tt.want, fx.storedSetting())
+			})
+		})
+	}
+}
+
+func TestAPlanSaysThatATrialWhichItTakesOverKeepsItsSizeAndEnd(t *testing.T) {
+	const stays = "the size and the end of the trial of fetch.min.bytes for user alice stay as they are; the cluster has .*, and the file has "
+	for name, tt := range map[string]struct {
+		trial   string
+		differs bool
+	}{
+		"the same trial": {"percent: 50", false},
+		"another size":   {"percent: 90", true},
+		"another end":    {"percent: 50, until: 2000-01-02T00:00:00Z", true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFetchingClient(t, func(fx *fixture, merge func(string) string) {
+				fx.runSteps(merge, "value: 5, "+halfEntry, "value: 5", "undo LAST -y") // the trial is back, by hand
+				line := merge("value: 5, trial: {value: 9, " + tt.trial + "}")
+				out := fx.mustRunLine(line)
+				assert.Contains(fx, out, "takes over 1 change by hand")
+				assert.NotContains(fx, out, "nothing to change")
+				assert.Equal(fx, tt.differs, regexp.MustCompile(stays).MatchString(out), out)
+				assert.Equal(fx, "5 9@50", fx.storedSetting())
+				assert.Zero(fx, fx.storedOverrides().All[0].Trial.Until)
+				assert.Equal(fx, "There is nothing to change.\n", fx.mustRunLine(line))
+			})
+		})
 	}
 }
 
@@ -150,8 +168,8 @@ func TestASkippedEntryComesWithBothValuesAndACommandThatResolvesIt(t *testing.T)
 		steps         []string
 		entry, values string
 	}{
-		"a hotfix":           {[]string{"value: 3", setByHand + "7"}, "value: 5", "the cluster has 7, and the file has 5"},
-		"an undone deletion": {[]string{"value: 3", deleteByHand, undoStep}, "", "the cluster has 3, and the file has .*an undo"},
+		"a hotfix":        {[]string{"value: 3", setByHand + "7"}, "value: 5", "the cluster has 7, and the file has 5"},
+		"a deleted entry": {[]string{"value: 3", setByHand + "7"}, "", "the cluster has 7, and the file has no override"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFetchingClient(t, func(fx *fixture, merge func(string) string) {
@@ -210,10 +228,6 @@ func (e modelEntry) hasValuesOf(other modelEntry) bool {
 	return e.value == other.value && e.trial == other.trial
 }
 
-func (e modelEntry) values() []string { return []string{e.value, cmp.Or(e.trial, e.value)} }
-
-func (e modelEntry) has(value string) bool { return slices.Contains(e.values(), value) }
-
 func (e modelEntry) file() string {
 	var fields []string
 	if e.value != "" {
@@ -241,12 +255,10 @@ func (fx *fixture) storedEntry() (e modelEntry) {
 // mergeModel is the table of "Changes by hand" in docs/scripts.md. It knows nothing of records or the history.
 type mergeModel struct {
 	stored, lastGiven modelEntry
-	undoneAt          map[string]time.Time
 }
 
 // merge returns the row of the table for an entry, and the override afterwards.
 func (m *mergeModel) merge(e modelEntry) (row string, stored modelEntry) {
-	isUndone := func(value string) bool { return time.Since(m.undoneAt[value]) < 30*24*time.Hour }
 	isByHand := !m.stored.hasValuesOf(m.lastGiven)
 	editsOwnTrial := m.stored.trial != "" && m.stored.trial == m.lastGiven.trial && e.percent != m.lastGiven.percent
 	switch {
@@ -256,8 +268,6 @@ func (m *mergeModel) merge(e modelEntry) (row string, stored modelEntry) {
 		return "agrees", m.stored
 	case e == m.lastGiven:
 		return "unchanged", m.stored
-	case slices.ContainsFunc(e.values(), isUndone):
-		return "undone", m.stored
 	case !isByHand:
 		return "edits", e
 	case e == modelEntry{value: m.stored.value}:
@@ -266,19 +276,6 @@ func (m *mergeModel) merge(e modelEntry) (row string, stored modelEntry) {
 		return "confirms", e
 	}
 	return "conflicts", m.stored
-}
-
-// observe takes over what is stored after any step.
-func (m *mergeModel) observe(stored modelEntry, isUndo bool) {
-	for _, value := range m.stored.values() {
-		if isUndo && !m.lastGiven.has(value) {
-			m.undoneAt[value] = time.Now()
-		}
-	}
-	for _, value := range stored.values() {
-		delete(m.undoneAt, value)
-	}
-	m.stored = stored
 }
 
 func TestApplyFollowsTheManualsTableInEveryHistory(t *testing.T) {
@@ -292,7 +289,7 @@ func TestApplyFollowsTheManualsTableInEveryHistory(t *testing.T) {
 	}
 	t.Log(rows)
 	if testenv.Seeds(*mergeSeeds) >= 12 {
-		assert.Len(t, rows, 6, "every row occurs")
+		assert.Len(t, rows, 5, "every row occurs")
 	}
 }
 
@@ -300,7 +297,7 @@ func TestApplyFollowsTheManualsTableInEveryHistory(t *testing.T) {
 func (fx *fixture) checkMergeHistory(random *rand.Rand, rows map[string]int) {
 	force := " -y --force " + strings.Join(plan.Guards(), ",")
 	value := func() string { return fmt.Sprint(2 + random.IntN(4)) }
-	m := &mergeModel{undoneAt: make(map[string]time.Time)}
+	m := new(mergeModel)
 	var file, beforeHand modelEntry
 	fx.mustRunLine("setup --interval 1m")
 	for range 40 {
@@ -315,7 +312,7 @@ func (fx *fixture) checkMergeHistory(random *rand.Rand, rows map[string]int) {
 			} else {
 				fx.runLine(step + force) // a refused change is as good as none
 			}
-			if m.observe(fx.storedEntry(), strings.HasPrefix(step, "undo")); m.stored != before {
+			if m.stored = fx.storedEntry(); m.stored != before {
 				beforeHand = before
 			}
 			fx.Logf("%s: %v", step, m.stored)
@@ -329,21 +326,16 @@ func (fx *fixture) checkMergeHistory(random *rand.Rand, rows map[string]int) {
 		row, want := m.merge(file)
 		r := fx.runLine("apply --prune " + fx.writeTempFile(file.file()) + force)
 		fx.Logf("apply %v: %s", file, row)
-		// A value that "kcfg alter" has just set back to the file's conflicts only until a file has agreed.
-		wasSetBack := func(value string) bool { return beforeHand.has(value) && !m.stored.has(value) }
-		if row == "edits" && r.code == exitFailed && slices.ContainsFunc(file.values(), wasSetBack) {
-			row, want = "conflicts", m.stored
-		}
 		rows[row]++
 		wantCode := exitOK
 		switch row {
-		case "conflicts", "undone":
+		case "conflicts":
 			wantCode = exitFailed
 		case "agrees", "edits", "confirms":
 			m.lastGiven = file
 		}
 		require.Equal(fx, wantCode, r.code, r.out+r.err)
 		require.Equal(fx, want, fx.storedEntry(), r.out)
-		m.observe(want, false)
+		m.stored = want
 	}
 }

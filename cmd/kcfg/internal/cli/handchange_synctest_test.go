@@ -80,7 +80,6 @@ func TestApplyNeverReversesAChangeByHand(t *testing.T) {
 		"a waiting widening":            {[]string{halfEntry, undoStep}, mostEntry, exitFailed, ""},
 		"a waiting promotion":           {[]string{halfEntry, undoStep}, "value: 9", exitFailed, ""},
 		"that of a tried removal":       {[]string{"value: 5", "value: 5, trial: {value: null, percent: 50}", undoStep}, "", exitFailed, "5"},
-		"a waiting copy of a hotfix":    {[]string{"value: 5", setByHand + "9", undoStep, "value: 5"}, "value: 9", exitFailed, "5"},
 		"a new value":                   {[]string{"value: 9", undoStep}, "value: 7", exitFailed, ""},
 		"a prune of the file's entry":   {[]string{"value: 5", "value: 9", undoStep}, "", exitFailed, "5"},
 	} {
@@ -134,7 +133,7 @@ func TestApplyRemembersAnAgreementOnlyWithApproval(t *testing.T) {
 				fx.runSteps(merge, "value: 9", setByHand+"7")
 				history, line := fx.mustRunLine("history"), strings.Replace(merge("value: 7"), " -y", tt.flags, 1)
 				if tt.answer == "" {
-					assert.Regexp(fx, "^There is nothing to change.\n.* takes over 1 change by hand", fx.mustRunLine(line))
+					assert.Regexp(fx, "^.* takes over 1 change by hand.*\n$", fx.mustRunLine(line))
 				} else {
 					r := fx.runInteractive(strings.NewReader(tt.answer), strings.Fields(line)...)
 					assert.Equal(fx, exitOK, r.code)

@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -50,7 +48,18 @@ func (p *mergedPod) close() {
 	p.kill()
 }
 
-func TestAMergeWatchesAnUnchangedOverrideOnlyWhileItsRolloutIsUnfinished(t *testing.T) {
+// mergeOf returns the command that applies a file of alice with some entries.
+func (fx *fixture) mergeOf(entries ...string) string {
+	return "apply -y --prune " + fx.writeTempFile(strings.Replace(emptyFileOfAlice, "[]", "["+strings.Join(entries, ", ")+"]", 1))
+}
+
+const (
+	ordersValue  = "{user: alice, clientId: orders, key: acks, value: all}"
+	ordersCanary = "{user: alice, clientId: orders, key: acks, trial: {value: all, percent: 50}}"
+	searchValue  = "{user: alice, clientId: search, key: acks, value: all}"
+)
+
+func TestAMergeThatChangesNothingWatchesTheLastChange(t *testing.T) {
 	const value, canary = "value: all", "trial: {value: all, percent: 50}"
 	later := func() { time.Sleep(10 * time.Minute) }
 	for name, tt := range map[string]struct {
@@ -58,15 +67,17 @@ func TestAMergeWatchesAnUnchangedOverrideOnlyWhileItsRolloutIsUnfinished(t *test
 		events func(*fixture, *mergedPod) // after the merge that stored the entry
 		want   int
 	}{
-		"a new pod is pending":    {value, func(fx *fixture, p *mergedPod) { p.apply(); fx.startMergedPod("new") }, exitOK},
-		"the only pod is silent":  {value, func(_ *fixture, p *mergedPod) { p.apply(); later(); p.kill(); time.Sleep(150 * time.Second) }, exitOK},
-		"a scale-down to zero":    {value, func(_ *fixture, p *mergedPod) { p.apply(); later(); p.close() }, exitOK},
-		"a canary was emptied":    {canary, func(_ *fixture, p *mergedPod) { p.apply(); later(); p.close(); later() }, exitOK},
-		"a canary has lost a pod": {canary, func(_ *fixture, p *mergedPod) { p.apply(); later(); p.kill(); later() }, exitOK},
+		"a new value is applied":      {value, func(_ *fixture, p *mergedPod) { p.apply() }, exitOK},
+		"an old canary is healthy":    {canary, func(_ *fixture, p *mergedPod) { p.apply(); later() }, exitOK},
+		"a much later pod is pending": {value, func(fx *fixture, p *mergedPod) { p.apply(); later(); fx.startMergedPod("new") }, exitOK},
+		"the only pod is silent":      {value, func(_ *fixture, p *mergedPod) { p.apply(); later(); p.kill(); time.Sleep(150 * time.Second) }, exitOK},
+		"a scale-down to zero":        {value, func(_ *fixture, p *mergedPod) { p.apply(); later(); p.close() }, exitOK},
 
 		"an old pod is pending":      {value, func(*fixture, *mergedPod) { later() }, exitTimedOut},
 		"the value has ended a pod":  {value, func(_ *fixture, p *mergedPod) { p.apply(); p.close() }, exitTimedOut},
 		"the canary has ended a pod": {canary, func(_ *fixture, p *mergedPod) { p.apply(); p.close() }, exitTimedOut},
+		"a canary has lost a pod":    {canary, func(_ *fixture, p *mergedPod) { p.apply(); later(); p.kill(); later() }, exitTimedOut},
+		"a canary was emptied":       {canary, func(_ *fixture, p *mergedPod) { p.apply(); later(); p.close(); later() }, exitTimedOut},
 		"a canary was never applied": {canary, func(_ *fixture, p *mergedPod) { p.close(); later() }, exitTimedOut},
 		"a suspension":               {value, func(fx *fixture, _ *mergedPod) { fx.mustRunLine("suspend -y"); later() }, exitTimedOut},
 		"a pod is failing":           {value, func(_ *fixture, p *mergedPod) { later(); p.update(withAcksAll(missingReplicas)) }, exitFailed},
@@ -79,13 +90,11 @@ func TestAMergeWatchesAnUnchangedOverrideOnlyWhileItsRolloutIsUnfinished(t *test
 			withCluster(t, func(fx *fixture) {
 				fx.mustRunLine("setup --interval 1m")
 				pod := fx.startMergedPod(decile(0).name("pod"))
-				merge := "apply -y --prune " + fx.writeTempFile(strings.Replace(emptyFileOfAlice, "[]", "[{user: alice, key: acks, "+tt.entry+"}]", 1))
+				merge := fx.mergeOf("{user: alice, key: acks, " + tt.entry + "}")
 				fx.mustRunLine(merge)
 				time.Sleep(time.Second)
 				tt.events(fx, pod)
-				r := fx.runLine(merge + " --watch")
-				assert.Equal(fx, tt.want, r.code, r.out+r.err)
-				if tt.want == exitOK {
+				if r := fx.assertExit(merge+" --watch", tt.want, ""); tt.want == exitOK {
 					assert.Equal(fx, "There is nothing to change.\n", r.out+r.err)
 				}
 			})
@@ -93,67 +102,98 @@ func TestAMergeWatchesAnUnchangedOverrideOnlyWhileItsRolloutIsUnfinished(t *test
 	}
 }
 
-func TestAMergeLeavesOutOnlyTheCanariesThatAreOlderThanTheReports(t *testing.T) {
+// applyForClientID reports that the pod uses the acks=all of its client ID.
+func (p *mergedPod) applyForClientID() {
+	p.update(func(r *pushconfig.Report) { withAcksAll("")(r); r.Overrides[0].Entity = "client-id" })
+}
+
+// withTwoApplications calls fn with a pod of orders that a canary selects, and a pod of search.
+func withTwoApplications(t *testing.T, fn func(fx *fixture, orders, search *mergedPod)) {
+	t.Helper()
 	withCluster(t, func(fx *fixture) {
-		const old = "{user: alice, key: acks, trial: {value: all, percent: 50}}"
-		merge := func(entries string) string {
-			return "apply " + fx.writeTempFile(strings.Replace(emptyFileOfAlice, "[]", "["+entries+"]", 1)) + unguarded
-		}
 		fx.mustRunLine("setup --interval 1m")
-		inside := fx.startMergedPod(decile(0).name("inside"))
-		fx.startMergedPod(decile(9).name("outside"))
-		fx.mustRunLine(merge(old))
-		time.Sleep(time.Second)
-		inside.apply()
-		inside.close()
-		time.Sleep(10 * time.Minute)
-
-		kafka, err := kadm.NewOptClient(fx.clientOpts...)
-		require.NoError(fx, err)
-		defer kafka.Close()
-		ends, err := kafka.ListEndOffsets(fx.Context(), "_kcfg_clients")
-		require.NoError(fx, err)
-		_, err = kafka.DeleteRecords(fx.Context(), ends.Offsets())
-		require.NoError(fx, err)
-		time.Sleep(10 * time.Minute)
-		fx.assertExit(merge(old)+" --watch", exitOK, "leaves out 1 unchanged trial")
-
-		both := merge("{user: alice, clientId: orders, key: acks, trial: {value: all, percent: 10}}, " + old)
-		fx.mustRunLine(both)
-		time.Sleep(10 * time.Minute)
-		fx.assertExit(both+" --watch", exitTimedOut, "leaves out 1 unchanged trial")
+		orders, search := fx.startMergedPod(decile(0).name("orders")), fx.startMergedPod("search")
+		search.update(func(r *pushconfig.Report) { r.ClientID, r.Application = "search", "example.com/search@v1.0.0" })
+		fn(fx, orders, search)
 	})
 }
 
-func TestAMergeSaysWhyItWatchesACanaryWhoseReportsItCannotRead(t *testing.T) {
-	withCluster(t, func(fx *fixture) {
-		fx.mustRunLine("setup --interval 1m")
-		merge := "apply " + fx.writeTempFile(strings.Replace(emptyFileOfAlice, "[]", "[{user: alice, key: acks, trial: {value: all, percent: 50}}]", 1)) + unguarded
+func TestTheRetryOfAMergeAgreesWithStatusAboutItsTrial(t *testing.T) {
+	for isKilled, want := range map[bool]int{true: exitTimedOut, false: exitOK} {
+		withTwoApplications(t, func(fx *fixture, orders, _ *mergedPod) {
+			survivor, merge := fx.startMergedPod(decile(1).name("survivor")), fx.mergeOf(ordersCanary)+" --watch"
+			result := fx.start(merge)
+			time.Sleep(5 * time.Second)
+			survivor.applyForClientID()
+			if isKilled {
+				orders.kill()
+			} else {
+				orders.applyForClientID()
+			}
+			assert.Equal(fx, want, (<-result).code)
+			for _, pause := range []time.Duration{time.Second, 10 * time.Minute} {
+				time.Sleep(pause)
+				fx.assertExit("status", want, "")
+				fx.assertExit(merge, want, "")
+			}
+		})
+	}
+}
+
+func TestAMergeWatchesOnlyWhatItChanges(t *testing.T) {
+	for name, tt := range map[string]struct {
+		earlier string
+		events  func(*mergedPod)
+	}{
+		"a job has finished":     {ordersValue, func(p *mergedPod) { p.applyForClientID(); p.close() }},
+		"a pod is pending":       {ordersValue, func(*mergedPod) {}},
+		"a trial has lost a pod": {ordersCanary, func(p *mergedPod) { p.applyForClientID(); p.kill(); time.Sleep(3 * time.Minute) }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withTwoApplications(t, func(fx *fixture, orders, search *mergedPod) {
+				fx.mustRunLine(fx.mergeOf(tt.earlier))
+				time.Sleep(time.Second)
+				tt.events(orders)
+				fx.assertExit(fx.mergeOf(tt.earlier)+" --watch --timeout 10s", exitTimedOut, "")
+
+				merge := fx.mergeOf(tt.earlier, searchValue) + " --watch --timeout 10s"
+				fx.assertExit(merge, exitTimedOut, "still pending")
+				fx.assertExit(merge, exitTimedOut, "still pending")
+				search.applyForClientID()
+				assert.NotContains(fx, fx.mustRunLine(merge), "client-id orders")
+
+				merge = fx.mergeOf(tt.earlier, strings.Replace(searchValue, "}", ", reason: edited}", 1)) + " --watch"
+				assert.NotContains(fx, fx.mustRunLine(merge), "client-id orders")
+			})
+		})
+	}
+}
+
+func TestTheLastChangeIsAnyonesButOnlyOfTheOverridesThatTheFileDecides(t *testing.T) {
+	withTwoApplications(t, func(fx *fixture, orders, _ *mergedPod) {
+		fx.mustRunLine(fx.mergeOf(ordersValue))
+		merge := fx.mergeOf(ordersValue) + " --watch --timeout 10s"
+		fx.mustRunLine("alter --user bob --set acks=all" + unguarded)
+		fx.mustRunLine("alter --client-id search --set acks=all -y") // stays pending
+		fx.assertExit(merge, exitTimedOut, "still pending")
+		orders.applyForClientID()
 		fx.mustRunLine(merge)
-		fx.breakOldReports()
-		r := fx.runLine(merge + " --watch")
-		assert.Equal(fx, exitTimedOut, r.code)
-		assert.Regexp(fx, "includes 1 unchanged trial, .*cannot be read: .*UNKNOWN_SERVER_ERROR", r.err)
+		fx.assertExit(fx.mergeOf(ordersValue, searchValue)+" --watch --timeout 10s", exitTimedOut, "still pending")
 	})
 }
 
-func TestAMergeChecksOnlyTheTrialsThatItChangesForLostClients(t *testing.T) {
-	withCluster(t, func(fx *fixture) {
-		fx.mustRunLine("setup --interval 1m")
-		lost, slow := fx.startMergedPod(decile(0).name("lost")), fx.startMergedPod(decile(1).name("slow"))
-		merge := func(percent string) string {
-			entry := "[{user: alice, key: acks, trial: {value: all, percent: " + percent + "}}]"
-			return "apply -y --prune " + fx.writeTempFile(strings.Replace(emptyFileOfAlice, "[]", entry, 1))
+func TestTheRetryOfAPruneFailsWhileItsOnlyClientIsSilent(t *testing.T) {
+	withTwoApplications(t, func(fx *fixture, orders, _ *mergedPod) {
+		fx.mustRunLine(fx.mergeOf(ordersValue))
+		orders.applyForClientID()
+		orders.kill()
+		time.Sleep(150 * time.Second)
+		prune := fx.mergeOf() + " --watch --force violation"
+		for range 2 {
+			fx.assertExit(prune, exitTimedOut, "silent")
 		}
-		fx.mustRunLine(merge("50"))
-		lost.apply()
-		time.Sleep(time.Minute)
-		lost.kill()
-		time.Sleep(10 * time.Minute)
-		time.AfterFunc(10*time.Second, slow.apply)
-		assert.Contains(fx, fx.mustRunLine(merge("50")+" --watch"), "applied by 1 of 1")
-		fx.assertExit("status", exitTimedOut, "has lost 1")
-		fx.assertExit(merge("60")+" --watch --force silent-client", exitTimedOut, "has lost 1")
+		time.Sleep(4 * time.Minute)
+		fx.mustRunLine(prune)
 	})
 }
 

@@ -48,7 +48,13 @@ func TestTheManualsJobsForCIKeepTheClusterLikeTheFile(t *testing.T) {
 
 		assert.True(fx, printed(schedule, "acks"))
 		assert.Equal(fx, differs, runAfter("git checkout -q HEAD~4", merge, "orders"), "a rerun of the pipeline with the typo")
-		assert.Equal(fx, exitOK, run(merge, "orders"))
+		const gitFails = 128
+		for _, shell := range []string{"set -e", "set +e"} {
+			assert.Equal(fx, gitFails, runAfter(shell+"; git remote set-url origin gone", merge+"\ntrue", "orders"), shell)
+		}
+		assert.Equal(fx, differs, runAfter("set -e; git checkout -q HEAD~7", merge+"\ntrue", "orders"), "that rerun before another line")
+		assert.Empty(fx, fx.storedValues())
+		assert.Equal(fx, exitOK, runAfter("set -e", merge+"\ntrue", "orders"))
 		assert.False(fx, printed(schedule, "acks"))
 		assert.Contains(fx, fx.mustRun("status"), "applied by 24 of 24 clients")
 		assert.Contains(fx, fx.mustRun("history"), "abc123")

@@ -125,7 +125,7 @@ func TestTheSearchForAnOwnerFindsOnlyItsClients(t *testing.T) {
 	reader.teams[0].update(admin.Reports{Clients: all}, admin.Overrides{}, nil, reader.rules, time.Now())
 	m := newModel(reader.rules, reader.teams, fleet.NewMemberIndex(nil), nil, nil)
 	require.Len(t, m.Owners, 3)
-	for i, instance := range []string{"1", "2", "3"} { // sorted: "", payments, svc
+	for i, instance := range []string{"1", "2", "3"} { // sorted: ANONYMOUS, payments, svc
 		found, err := m.search(httptest.NewRequest(http.MethodGet, "/?q="+url.QueryEscape(m.Owners[i].Search), http.NoBody))
 		require.NoError(t, err)
 		require.Len(t, found, 1, m.Owners[i].Search)
@@ -181,4 +181,23 @@ func TestAnApplicationLinkPrefersTheNameToAClientID(t *testing.T) {
 	for _, name := range []string{"orders", "basket"} {
 		assert.Contains(t, get(t, newHandler(reader), "/application?user=svc&id="+name).Body.String(), "<h1>"+name+"<")
 	}
+}
+
+func TestAClientWithoutAuthenticationBelongsToAnonymous(t *testing.T) {
+	r := newReport("1", "tracker", pushconfig.Producer, map[string]string{"acks": "1"})
+	r.User, r.Application = "ANONYMOUS", "example.com/tracker@v1.0.0"
+	h := handlerFor(t, admin.Reports{Clients: []admin.ClientReport{r}}, admin.Overrides{})
+	for path, want := range map[string]string{
+		"/":                       "<td>ANONYMOUS</td>",
+		"/applications":           "<td>ANONYMOUS</td>",
+		"/application?id=tracker": "<dt>Owner</dt><dd>ANONYMOUS</dd>",
+		"/owners":                 ">ANONYMOUS</a>",
+		"/metrics":                `kcfg_error_violations{application="tracker",owner="ANONYMOUS",rule="durable-writes"} 1`,
+
+		"/api/clients?q=" + url.QueryEscape(`owner == "ANONYMOUS"`): `"total":1`,
+		"/api/clients?q=" + url.QueryEscape(`owner == ""`):          `"total":0`,
+	} {
+		assert.Contains(t, get(t, h, path).Body.String(), want, path)
+	}
+	assert.Contains(t, get(t, h, "/metrics").Body.String(), `kcfg_violations{owner="",rule="durable-writes",severity="error"} 1`, "rules see no owner")
 }

@@ -139,3 +139,26 @@ func orNone(setting *string) *string {
 	}
 	return setting
 }
+
+func TestTheHistorySaysThatOnlyAReasonHasChanged(t *testing.T) {
+	value, now := dynconfig.Setting{Standing: new("900")}, time.Now()
+	expired := dynconfig.Setting{Standing: value.Standing, Trial: &dynconfig.Trial{Value: new("50"), Until: now.Add(-time.Hour)}}
+	running := dynconfig.Setting{Standing: value.Standing, Trial: &dynconfig.Trial{Value: new("50"), Until: now.Add(time.Hour)}}
+	for name, tt := range map[string]struct {
+		before       dynconfig.Setting
+		isReasonOnly bool
+	}{
+		"the same value":         {value, true},
+		"after an expired trial": {expired, true},
+		"the end of a trial":     {running, false},
+	} {
+		o := dynconfig.Override{Entity: dynconfig.User("svc"), Key: "fetch.max.wait.ms", Setting: value, Before: tt.before, ReasonEdited: true}
+		reader := &clusterReader{rules: builtInRules(t), teams: []*team{{}}}
+		reader.teams[0].history = reader.teams[0].historyRows([]dynconfig.Event{{ID: 7, At: now, Overrides: []dynconfig.Override{o}}}, now)
+		reader.rebuildModel(t.Context())
+		page := get(t, newHandler(reader), "/history").Body.String()
+		assert.Equal(t, tt.isReasonOnly, strings.Contains(page, "only the reason changed"), name)
+		assert.Equal(t, !tt.isReasonOnly, strings.Contains(page, "&rarr;"), name)
+		assert.Contains(t, page, "kcfg undo 7", name)
+	}
+}

@@ -20,7 +20,7 @@ func (m *model) search(r *http.Request) ([]*fleet.Client, error) {
 		return m.known, nil
 	}
 	if len(q) > maxQuery {
-		return nil, fmt.Errorf("the search is too long; use at most %d bytes", maxQuery)
+		return nil, fmt.Errorf("the search is too long; use at most %d bytes\n%s", maxQuery, rules.SearchAdvice)
 	}
 	names := m.ruleSet.Names()
 	s, err := rules.ParseSearch(q, names...)

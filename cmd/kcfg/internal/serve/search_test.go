@@ -1,15 +1,19 @@
 package serve
 
 import (
+	"html"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -79,4 +83,24 @@ func TestTheHistoryFindsAChangeByItsID(t *testing.T) {
 		assert.NotContains(t, got, "change 142,")
 	}
 	assert.NotContains(t, get(t, newHandler(reader), "/history?q=chang").Body.String(), "change 42,", "no operator has that name")
+}
+
+func TestEveryInvalidSearchEndsWithTheSameAdvice(t *testing.T) {
+	reader := newSmallReader(t)
+	search := func(q string) error {
+		_, err := reader.latest.Load().search(httptest.NewRequest(http.MethodGet, "/?q="+url.QueryEscape(q), http.NoBody))
+		return err
+	}
+	for _, q := range []string{
+		`billing owner == "payments"`, "orders and not stopped", "aks=1", `"durable-write" in violations`,
+		strings.Repeat("x", maxQuery-10) + " == 1", strings.Repeat("x", maxQuery+1),
+	} {
+		err := search(q)
+		require.Error(t, err, q)
+		assert.True(t, strings.HasSuffix(err.Error(), "\n"+rules.SearchAdvice), err)
+		assert.Equal(t, 1, strings.Count(err.Error(), rules.SearchAdvice), err)
+		page := get(t, newHandler(reader), "/applications?q="+url.QueryEscape(q)).Body.String()
+		assert.Contains(t, html.UnescapeString(page), `<div class="sentence">`+rules.SearchAdvice+"</div></div>", q)
+	}
+	assert.NoError(t, search(`durable-writes owner == "payments"`), "the name of a rule is a condition")
 }

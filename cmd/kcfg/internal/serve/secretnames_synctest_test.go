@@ -28,6 +28,7 @@ func TestGroupsWithholdThePasswordThatAMemberKnows(t *testing.T) {
 		"only the ID":       {kgo.ClientID("orders-hunter2"), kgo.ConsumerGroup("billing")},
 		"a share group":     {kgo.ClientID("orders"), kgo.ShareGroup("billing-hunter2")},
 		"a share member ID": {kgo.ClientID("orders-hunter2"), kgo.ShareGroup("billing")},
+		"both share names":  {kgo.ClientID("orders-hunter2"), kgo.ShareGroup("billing-hunter2")},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -50,7 +51,9 @@ func TestGroupsWithholdThePasswordThatAMemberKnows(t *testing.T) {
 				time.Sleep(10 * time.Second)
 
 				read, _ := runReader(t, open(), adm, "")
-				assert.Contains(t, read("/"), "1 of 2 group members report")
+				if name != "both share names" { // nothing links that report to its member
+					assert.Contains(t, read("/"), "1 of 2 group members report")
+				}
 				check := func() {
 					for _, path := range []string{"/", "/groups", "/api/groups", "/api/overview", "/api/clients"} {
 						assert.NotContains(t, read(path), "hunter", path)

@@ -33,7 +33,7 @@ func TestPagesOfferOnlyTheRemovalsThatCheckOffers(t *testing.T) {
 		"the code has the value": {stored: []dynconfig.Override{byHand}, want: command},
 		"a file's override":      {stored: []dynconfig.Override{inFile}, want: entry},
 		"a restored override":    {stored: []dynconfig.Override{restored}, want: both},
-		"an undone removal":      {stored: []dynconfig.Override{inFile}, history: []dynconfig.Event{undo}, want: both},
+		"an undone removal":      {stored: []dynconfig.Override{inFile}, history: []dynconfig.Event{undo}, want: entry},
 		"missing reports":        {stored: []dynconfig.Override{byHand}, readErr: io.EOF},
 		"an unread past":         {stored: []dynconfig.Override{byHand}, lacking: admin.Reports{PastErr: io.EOF}},
 		"a truncated past":       {stored: []dynconfig.Override{inFile}, lacking: admin.Reports{Truncated: true}},

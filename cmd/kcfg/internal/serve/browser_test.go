@@ -26,6 +26,7 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
 
 // browser opens the web UI in a headless Chromium.
@@ -113,6 +114,8 @@ func TestPagesInABrowser(t *testing.T) {
 		run  func(browser)
 	}{
 		{"navigation with the mouse", checkMouseNavigation},
+		{"the tile for errors lists only the applications with errors", checkErrorTile},
+		{"a page that suggests a setup asks for the connection flags", func(b browser) { checkSetupAdvice(b, reader) }},
 		{"navigation with the keyboard", checkKeyboardNavigation},
 		{"the search and commands need no mouse", func(b browser) { checkKeyboardShortcuts(b, reader) }},
 		{"client names are never executed", checkHostileNames},
@@ -139,6 +142,24 @@ func checkMouseNavigation(b browser) {
 	assert.Equal(b, "payments-api", evalJS[[]string](b, links)[0], "the worst application comes first")
 	b.navigateBy(chromedp.Click(`//th/a[text()="Clients"]`))
 	assert.Equal(b, "billing", evalJS[[]string](b, links)[0])
+}
+
+func checkErrorTile(b browser) {
+	b.open("/")
+	b.navigateBy(chromedp.Click(`.tile.error`))
+	assert.Equal(b, []string{"payments-api"}, evalJS[[]string](b, links))
+}
+
+func checkSetupAdvice(b browser, reader *clusterReader) {
+	tm := reader.teams[0]
+	for _, err := range []error{cfgerrors.ErrUnsupported, io.EOF, nil} {
+		tm.problem = tm.problem.afterRead(err, "its topics", time.Now())
+		reader.rebuildModel(b.Context())
+		b.open("/rules") // it has no command of its own
+		text := evalJS[string](b, `document.body.innerText`)
+		assert.Equal(b, lacksTopic(err), strings.Contains(text, "kcfg setup"), err)
+		assert.Equal(b, lacksTopic(err), strings.Contains(text, "Add your connection flags"), err)
+	}
 }
 
 func checkKeyboardNavigation(b browser) {

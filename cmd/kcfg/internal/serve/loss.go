@@ -24,6 +24,8 @@ type loss struct {
 	Command string    `json:"command"`
 	// Missing is set once the new topic has other overrides.
 	Missing []lostOverride `json:"missing,omitempty"`
+	// LacksReports is set if the reports topic is gone too. The restore creates it, so that needs no banner of its own.
+	LacksReports bool `json:"-"`
 
 	isMissing map[dynconfig.Target]bool // the targets of Missing
 }
@@ -60,12 +62,17 @@ func (l *loss) String() string {
 // restore.
 func (l *loss) isTotal() bool { return l != nil && l.Missing == nil }
 
+// lossExplainsProblem reports whether reads fail only because both topics are lost.
+func (t *team) lossExplainsProblem() bool {
+	return t.loss != nil && t.loss.LacksReports && t.problem != nil && t.problem.lacksTopic
+}
+
 // includes reports whether an override is lost. l may be nil.
 func (l *loss) includes(target dynconfig.Target) bool {
 	return l.isTotal() || l != nil && l.isMissing[target]
 }
 
-// detectLoss updates t.loss after a read. err is the error from reading the overrides topic. A cluster that
+// detectLoss updates t.loss after a read, which has an error for each topic. A cluster that
 // was set up with --reports-only has no overrides topic either, so a missing topic counts as a loss only if
 // the topic was read before or clients report overrides.
 //
@@ -73,10 +80,14 @@ func (l *loss) includes(target dynconfig.Target) bool {
 //
 // The overrides of the last read are kept only in memory. A server that is restarted after a loss knows only the overrides
 // that clients still report, so it should keep running until the restore.
-func (t *team) detectLoss(reports admin.Reports, stored admin.Overrides, err error, now time.Time) {
+func (t *team) detectLoss(reports admin.Reports, stored admin.Overrides, reportsErr, overridesErr error, now time.Time) {
 	t.hadTopic = t.hadTopic || stored.Header.Version != 0
-	notSetUp, isNotSetUp := errors.AsType[*cfgerrors.NotSetUpError](err)
-	if err != nil && !isNotSetUp { // an outage neither starts nor ends a loss
+	// Without its topics, a broker with the RPCs answers over those, which must not look like a new setup.
+	if usesRPCs := overridesErr == nil && stored.Header.Version == 0; usesRPCs && t.hadTopic {
+		overridesErr = &cfgerrors.NotSetUpError{Missing: true}
+	}
+	notSetUp, isNotSetUp := errors.AsType[*cfgerrors.NotSetUpError](overridesErr)
+	if overridesErr != nil && !isNotSetUp { // an outage neither starts nor ends a loss
 		return
 	}
 	isEmpty := isNotSetUp || !slices.ContainsFunc(t.events, func(e dynconfig.Event) bool { return len(e.Overrides) > 0 })
@@ -104,7 +115,11 @@ func (t *team) detectLoss(reports admin.Reports, stored admin.Overrides, err err
 		l.Command = output.Command(t.prefix, "apply FILE") // restore refuses a topic with overrides
 		l.setMissing(missing)
 	}
-	l.Cause = "The topic " + control.DefaultNames(t.prefix).Overrides + " " + l.Cause
+	names := control.DefaultNames(t.prefix)
+	l.Cause = "The topic " + names.Overrides + " " + l.Cause
+	if l.LacksReports = l.isTotal() && lacksTopic(reportsErr); l.LacksReports {
+		l.Cause += " The topic " + names.Reports + " is missing too."
+	}
 	if t.loss != nil {
 		l.Since = t.loss.Since
 	}

@@ -124,10 +124,12 @@ func newModel(set *rules.Set, teams []*team, members *fleet.MemberIndex, shortag
 		if t.loss != nil {
 			m.Losses = append(m.Losses, t.loss)
 		}
-		if t.problem != nil {
+		switch {
+		case t.lossExplainsProblem(): // the problem's banner would advise a setup, which makes clients drop their overrides
+		case t.problem != nil:
 			m.Banners = append(m.Banners, t.problem.forPrefix(t.prefix, len(teams) == 1))
 			m.Outage = true
-		} else if t.pastProblem != nil {
+		case t.pastProblem != nil:
 			m.Banners = append(m.Banners, t.pastProblem.forPrefix(t.prefix, len(teams) == 1))
 		}
 	}

@@ -42,8 +42,13 @@ func (p *problem) afterRead(err error, subject string, now time.Time) *problem {
 		now = p.Since
 	}
 	detail, _, _ := strings.Cut(err.Error(), "\n")
+	return &problem{Text: explain(err, subject), Since: now, Detail: detail, lacksTopic: lacksTopic(err)}
+}
+
+// lacksTopic reports whether a read has failed for want of a topic that "kcfg setup" can create.
+func lacksTopic(err error) bool {
 	isNotSetUp := hasErrorType[*cfgerrors.NotSetUpError](err) || errors.Is(err, cfgerrors.ErrUnsupported)
-	return &problem{Text: explain(err, subject), Since: now, Detail: detail, lacksTopic: isNotSetUp && !control.IsIllegalPrefix(err)}
+	return isNotSetUp && !control.IsIllegalPrefix(err)
 }
 
 // forPrefix returns the problem as one of the topics with a prefix. Errors and advice know only the plain commands, which
@@ -53,13 +58,20 @@ func (p *problem) forPrefix(prefix string, isOnly bool) *problem {
 	named.prefix = prefix
 	switch {
 	case prefix != "":
-		flags := output.Connection{output.Flag("topics-prefix", prefix)}
-		named.Text = "Topics prefix " + strconv.Quote(prefix) + ": " + flags.Complete(p.Text)
-		named.Detail = flags.Complete(p.Detail)
+		named.Text = "Topics prefix " + strconv.Quote(prefix) + ": " + withPrefix(p.Text, prefix)
+		named.Detail = withPrefix(p.Detail, prefix)
 	case !isOnly:
 		named.Text = "Topics without a prefix: " + p.Text
 	}
 	return &named
+}
+
+// withPrefix makes the commands in a message select the topics with a prefix.
+func withPrefix(message, prefix string) string {
+	if prefix == "" {
+		return message
+	}
+	return output.Connection{output.Flag("topics-prefix", prefix)}.Complete(message)
 }
 
 func (p *problem) String() string {

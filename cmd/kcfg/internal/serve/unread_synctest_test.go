@@ -38,7 +38,7 @@ func TestPagesTellUnreadTopicsFromMissingAndEmptyOnes(t *testing.T) {
 		failReads := func(topic string) kfake.Fault {
 			return kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets, kmsg.Fetch}, Topic: topic, Err: kerr.NotLeaderForPartition, Count: -1}
 		}
-		assert.Contains(t, read("/"), "run <code>kcfg setup</code>")
+		assert.Contains(t, read("/"), ">kcfg setup</code>")
 
 		_, err = adm.Setup(t.Context(), admin.Setup{ReportsOnly: true})
 		require.NoError(t, err)

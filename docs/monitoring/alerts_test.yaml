@@ -159,3 +159,19 @@ tests:
     alert_rule_test:
       - {alertname: KcfgOverrideNotApplied, eval_time: 15m}
       - {alertname: KcfgOverrideNotApplied, eval_time: 20m}
+
+  - name: a trial has lost clients until it ends, and the clients of another team look lost after an outage
+    interval: 5m
+    input_series:
+      - {series: 'kcfg_lost_trials{topics_prefix="shop."}', values: 0 2 2 2 0}
+      - {series: 'kcfg_lost_trials{topics_prefix=""}', values: 0 1 1 0 0}
+    alert_rule_test:
+      - {alertname: KcfgTrialLostClients, eval_time: 14m}
+      - alertname: KcfgTrialLostClients
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, topics_prefix: shop.}
+            exp_annotations:
+              summary: 2 running trials have lost clients under the topics prefix shop.
+              description: The Overrides page of the kcfg web UI names the hosts, and the command that ends each trial.
+      - {alertname: KcfgTrialLostClients, eval_time: 20m}

@@ -38,3 +38,30 @@ func TestPagesShowTheSizeOfAFixedCanaryAndOnlyJSONItsThreshold(t *testing.T) {
 	}
 	assert.Contains(t, get(t, h, "/api/overrides").Body.String(), "all for 99%")
 }
+
+func TestTheRowOfATrialCountsOnlyItsClientsAsApplied(t *testing.T) {
+	o := newOverride(dynconfig.User("svc"), "fetch.min.bytes", "2")
+	startedBy := time.Now().Add(-2 * time.Hour)
+	rowWith := func(values ...string) (row, api, metrics string) {
+		var reports admin.Reports
+		for i, value := range values {
+			r := newReport(fmt.Sprint("orders-", i), "orders", pushconfig.Consumer, nil)
+			r.Since, r.Limits.FixedCanary = startedBy.Add(time.Duration(i)), true
+			r.Overrides = []pushconfig.Override{{Key: o.Key, Entity: "user", Value: value, InForce: value, Own: "1", State: pushconfig.Applied}}
+			reports.Clients = append(reports.Clients, r)
+		}
+		h := handlerFor(t, reports, admin.Overrides{Header: dynconfig.Header{Version: 1}, All: []dynconfig.Override{o}})
+		return get(t, h, "/overrides").Body.String(), get(t, h, "/api/overrides").Body.String(), get(t, h, "/metrics").Body.String()
+	}
+	const applied = `applied</span> <small class="inline">`
+	row, _, _ := rowWith("2", "2", "2")
+	assert.Contains(t, row, applied+"3 clients")
+
+	o.Trial = &dynconfig.Trial{Value: new("3"), Percent: 99, StartedBy: startedBy}
+	row, _, _ = rowWith("2", "2", "2")
+	assert.NotContains(t, row, applied)
+	row, api, metrics := rowWith("3", "2", "2")
+	assert.Contains(t, row, applied+"1 client")
+	assert.Contains(t, api, `"applied":3`)
+	assert.Contains(t, metrics, `state="applied",user="svc"} 3`)
+}

@@ -4,6 +4,7 @@ package serve
 
 import (
 	"io"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,11 +12,13 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/fakebroker"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -225,4 +228,47 @@ func TestALostTrialIsMissingOnlyUntilItsEndOrARestore(t *testing.T) {
 	assert.Equal(t, both, missingOverrides(both, []dynconfig.Event{{At: now}}, now))
 	assert.Equal(t, both[:1], missingOverrides(both, []dynconfig.Event{{At: now}}, now.Add(2*time.Hour)))
 	assert.Equal(t, both[:1], missingOverrides(both, []dynconfig.Event{{At: now, Restored: true}}, now))
+}
+
+// The embedded broker keeps its topics in memory, and answers over the RPCs without them.
+func TestABrokerThatHasLostBothTopicsGetsOneBanner(t *testing.T) {
+	for name, opts := range map[string][]fakebroker.Option{"with the RPCs": {fakebroker.DynamicConfigs()}, "like Kafka": nil} {
+		synctest.Test(t, func(t *testing.T) {
+			var network kfake.VirtualNetwork
+			start := func() *fakebroker.Cluster {
+				broker, err := fakebroker.New(append(opts, fakebroker.Listen(network.Listen), fakebroker.Ports(9092))...)
+				require.NoError(t, err)
+				t.Cleanup(broker.Close)
+				return broker
+			}
+			broker := start()
+			cl, err := kgo.NewClient(kgo.SeedBrokers(broker.Addrs()...), kgo.Dialer(network.DialContext))
+			require.NoError(t, err)
+			defer cl.Close()
+			adm, err := admin.New(cl)
+			require.NoError(t, err)
+			setUp := func() {
+				_, err := adm.Setup(t.Context(), admin.Setup{DropLostOverrides: true})
+				require.NoError(t, err)
+				trial := admin.Alteration{Entity: dynconfig.User("alice"), Set: map[string]string{"acks": "all"}, Percent: 50}
+				_, err = adm.AlterOverrides(t.Context(), admin.Change{}, trial)
+				require.NoError(t, err)
+			}
+			read := newReadFunc(t, adm)
+			require.Contains(t, read(), "kcfg setup", name)
+			require.NotContains(t, read(), "Overrides are lost", name)
+			setUp()
+			require.Contains(t, read(), "Trial running", name)
+
+			broker.Close()
+			start()
+			got := read()
+			assert.Equal(t, 1, strings.Count(got, `class="note`), name)
+			assert.Regexp(t, "(?s)was deleted.*_kcfg_clients is missing too.*kcfg restore FILE.*Showing data from", got, name)
+			assert.NotContains(t, got, "kcfg setup", name)
+
+			setUp()
+			assert.NotRegexp(t, "Overrides are lost|missing too", read(), name)
+		})
+	}
 }

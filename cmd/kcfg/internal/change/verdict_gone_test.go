@@ -166,12 +166,12 @@ func TestVerdictNamesTheHostsThatATrialHasLost(t *testing.T) {
 	}
 }
 
-func TestVerdictNeedsNoEvidenceOfATrialThatIsNarrowedSuspendedOrNotSelected(t *testing.T) {
+func TestVerdictNeedsNoEvidenceOfATrialThatIsSuspendedOrNotSelected(t *testing.T) {
 	changes := []dynconfig.Override{acks(alice, trying(none, 90), trying(none, 50)), acks(bob, all, none)}
 	w := world{stored: storing(changes), extraErr: errors.New("no leader")}
 	clients := []report{producer(hasValue), producer(named("other", true), func(r *report) { r.User = "bob" })}
 	assert.Regexp(t, "^4: cannot read", w.judge(statusOf(nil), clients))
-	assert.Regexp(t, succeeds, w.judge(subjectOf(w.change(changes)), clients))
+	assert.Regexp(t, "^4: cannot read", w.judge(subjectOf(w.change(changes)), clients), "a narrowing")
 	assert.Regexp(t, succeeds, w.judge(statusOf(func(e dynconfig.Entity) bool { return e.User() == "bob" }), clients))
 	w.stored.Header.Suspended = true
 	assert.Regexp(t, succeeds, w.judge(statusOf(nil), []report{producer()}))

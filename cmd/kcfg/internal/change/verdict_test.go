@@ -238,7 +238,7 @@ func TestVerdict(t *testing.T) {
 		},
 		"narrowing a canary that has crashed": {
 			changes: changes{acks(alice, trying(none, 90), trying(none, 50))}, clients: reports{producer(applied, silent), producer(outside)},
-			want: unconfirmed, retry: lost, status: lost,
+			want: lost,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

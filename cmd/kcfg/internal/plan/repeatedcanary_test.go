@@ -12,7 +12,7 @@ import (
 	"github.com/kcfg-go/kcfg/internal/control"
 )
 
-func TestRepeatingACanaryAfterCrashesIsNoRollback(t *testing.T) {
+func TestRepeatingACanaryAfterCrashesNarrowsItOnlyIfAMemberMustLeave(t *testing.T) {
 	for name, tt := range map[string]struct {
 		first, second    int   // percentages
 		silent, unlisted []int // positions; the canary has the first clients
@@ -23,8 +23,8 @@ func TestRepeatingACanaryAfterCrashesIsNoRollback(t *testing.T) {
 	}{
 		"a member is silent":           {first: 20, second: 20, silent: []int{1}, want: fleet.StepRepeats, wantClients: 1},
 		"it is no longer listed":       {first: 20, second: 20, unlisted: []int{1}, want: fleet.StepRepeats, wantClients: 1},
-		"other clients are silent too": {first: 30, second: 30, silent: []int{2, 7, 8, 9}, want: fleet.StepRepeats, wantClients: 2},
-		"a canary by chance":           {first: 20, second: 20, silent: []int{1}, isOutdated: true, want: fleet.StepRepeats, wantClients: 1},
+		"other clients are silent too": {first: 30, second: 30, silent: []int{2, 7, 8, 9}, want: fleet.StepNarrows, wantClients: 1},
+		"a canary by chance":           {first: 20, second: 20, silent: []int{1}, isOutdated: true, want: fleet.StepNarrows, wantClients: 1},
 		"a narrowing":                  {first: 50, second: 20, silent: []int{4}, want: fleet.StepNarrows, wantClients: 1},
 		"a narrowing in a crash loop":  {first: 40, second: 20, silent: []int{3}, crashLoops: 10, want: fleet.StepNarrows, wantClients: 1},
 		"a narrowing by chance":        {first: 20, second: 10, silent: []int{1}, isOutdated: true, want: fleet.StepNarrows, wantClients: 1},

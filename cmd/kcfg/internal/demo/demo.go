@@ -130,7 +130,7 @@ func applications() []application {
 		{"orders-history", "team-orders", 2, reportsOnly, "orders", "", nil},
 		{"returns", "team-orders", 1, reportsOnly, "orders", "", with(kgo.ClientID("kgo"))},
 
-		{"payments-gateway", "team-payments", 3, reportsOnly, "", "payments", leaderAck},
+		{"payments-gateway", "team-payments", 3, withOverrides, "", "payments", leaderAck},
 		{"payments-fraud", "team-payments", 3, reportsOnly, "payments", "", with(kgo.HeartbeatInterval(20 * time.Second))},
 		{"payments-settlement", "team-payments", 2, withOverrides, "payments", "", nil},
 

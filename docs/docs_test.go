@@ -122,3 +122,13 @@ func TestTopicsPageListsTheTopicConfigs(t *testing.T) {
 	slices.Sort(want[2:])
 	assertGeneratedSection(t, "topics.md", "settings", want)
 }
+
+var transcripts = regexp.MustCompile("(?ms)^ *```console\n.*?^ *```$")
+
+// Guides are read from top to bottom. To make room in one, move a rare case to another page.
+func TestGuidesHaveAtMost1200WordsBesideTheirTranscripts(t *testing.T) {
+	for _, guide := range []string{"../README.md", "go-client.md", "setup.md", "changes.md"} {
+		words := len(strings.Fields(transcripts.ReplaceAllString(readPage(t, guide), "")))
+		assert.LessOrEqual(t, words, 1200, guide)
+	}
+}

@@ -84,9 +84,11 @@ func TestEveryPracticeCommandNamesItsBroker(t *testing.T) {
 			commands = append(commands, strings.Split(block, "\n")...)
 		}
 	}
+	transcript := regexp.MustCompile(`(?m)^\$ kcfg .*`).FindAllString(readFiles("../README.md"), -1)
+	require.NotEmpty(t, transcript)
 	checked := 0
-	for _, command := range commands {
-		if strings.Contains(command, "cmd/kcfg ") && !strings.Contains(command, "kcfg broker") {
+	for _, command := range append(commands, transcript...) {
+		if strings.Contains(command, "kcfg ") && !strings.Contains(command, "kcfg broker") {
 			checked++
 			require.Contains(t, command, " --bootstrap-server localhost:9092")
 		}

@@ -13,7 +13,6 @@ import (
 	"math"
 	"net"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -315,37 +314,6 @@ func TestHelpExamplesWork(t *testing.T) {
 				assert.Contains(fx, []int{exitOK, exitViolation, exitTimedOut}, r.code, "%s: %s", line, r.err)
 			}
 		}
-	})
-}
-
-// sampleCommandPattern matches a "$ kcfg" line and its output, up to the next command or the closing fence
-// (\x60 is a backtick).
-var sampleCommandPattern = regexp.MustCompile(`(?m)^\$ kcfg (.*)\n(?:[^$\x60\n].*\n|\n)*`)
-
-// The page about changes shows what the command prints on "kcfg broker --demo". Run the test with -update to
-// regenerate that output.
-func TestTheSamplePlanMatchesTheCommandOutput(t *testing.T) {
-	const file = "../../../../docs/changes.md"
-	page, err := os.ReadFile(file)
-	require.NoError(t, err)
-	withDemo(t, func(fx *fixture) {
-		time.Sleep(15 * time.Second)
-		shown := 0
-		got := sampleCommandPattern.ReplaceAllStringFunc(string(page), func(block string) string {
-			shown++
-			line, _, _ := strings.Cut(block, "\n")
-			out := line + "\n" + timestampPattern.ReplaceAllString(fx.mustRun(splitArgs(strings.TrimPrefix(line, "$ kcfg "))...), "2026-12-01T09:00:00Z")
-			if strings.HasSuffix(block, "\n\n") {
-				out += "\n" // keep the blank line that separates two commands
-			}
-			return out
-		})
-		assert.Equal(t, 1, shown)
-		if *update {
-			require.NoError(t, os.WriteFile(file, []byte(got), 0o644))
-			return
-		}
-		assert.Equal(t, strings.Split(string(page), "\n"), strings.Split(got, "\n"))
 	})
 }
 

@@ -2,6 +2,17 @@
 // [ErrClosed] and [Retriable], to tell why a client cannot sync. Most other errors come from package admin, and the other
 // functions are for kcfg itself.
 //
+// A cause has the same error in a client's Status, from Refresh and WaitForOverrides, and in its Failed hook. Test for the
+// causes in this order:
+//
+//   - The user lacks an ACL. The error is an [*AuthorizationError] that names the ACL, and matches
+//     kerr.TopicAuthorizationFailed. It can also be a NotSetUpError, because brokers deny a missing topic too.
+//   - Brokers refuse the credentials. The error is an AuthorizationError with an empty Operation.
+//   - A topic is missing or damaged. The error is a [*NotSetUpError].
+//   - The client's user is unknown. The error is [ErrNoUser].
+//   - Kafka is down, or a broker does not answer. [Retriable] is true, unless the error includes the end of the caller's
+//     context. The error for a broker that does not answer also matches context.DeadlineExceeded.
+//
 // Import the package as cfgerrors to avoid a clash with the standard library:
 //
 //	import cfgerrors "github.com/kcfg-go/kcfg/errors"

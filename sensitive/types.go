@@ -15,6 +15,9 @@ import (
 type Type int8
 
 // These are the types. Entries of type Class or Password are always withheld.
+//
+// String does not mark a secret. It is an ordinary string, which is sent unless [Filter] recognizes a secret. Use Password
+// for a secret. Other entries and names that contain a Password of at least 6 bytes are withheld too.
 const (
 	Boolean Type = iota
 	String

@@ -2,6 +2,7 @@ package describe
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 
@@ -173,5 +174,39 @@ func TestTheSoftwareNameAndVersionAreFiltered(t *testing.T) {
 		d, l := newDescriber(t, Options{}, nil, opt)
 		assert.Equal(t, want, d.Describe().Software)
 		assert.Len(t, l.reasons, strings.Count(want, "unknown"))
+	}
+}
+
+func TestARepeatedKeyIsWithheldIfAnyOfItsEntriesIsSensitive(t *testing.T) {
+	text := func(value string) sensitive.Entry {
+		return sensitive.Entry{Key: "login", Value: value, Type: sensitive.String}
+	}
+	password := func(value string) sensitive.Entry {
+		return sensitive.Entry{Key: "login", Value: value, Type: sensitive.Password}
+	}
+	otherPassword := sensitive.Entry{Key: "pin", Value: "walrus-27", Type: sensitive.Password}
+	for name, tt := range map[string]struct {
+		entries  []sensitive.Entry
+		value    string
+		withheld []string
+		clientID string // "orders-walrus-27", unless the password in it is known
+	}{
+		"both harmless":        {[]sensitive.Entry{text("first"), text("second")}, "first", nil, "orders-walrus-27"},
+		"a later password":     {[]sensitive.Entry{text("walrus-27"), password("walrus-27")}, "", []string{"login"}, ""},
+		"an earlier password":  {[]sensitive.Entry{password("walrus-27"), text("second")}, "", []string{"login"}, ""},
+		"a later credential":   {[]sensitive.Entry{text("first"), text(credential), text("third")}, "", []string{"login"}, "orders-walrus-27"},
+		"two passwords":        {[]sensitive.Entry{password("heron-31"), password("walrus-27")}, "", []string{"login"}, ""},
+		"another key's secret": {[]sensitive.Entry{text("first"), otherPassword, text("walrus-27")}, "", []string{"login", "pin"}, ""},
+	} {
+		d, l := newDescriber(t, Options{ExtraConfigs: append(tt.entries, extra("release", "1.4")...)}, nil, kgo.ClientID("orders-walrus-27"))
+		r := d.Describe()
+		value, _ := r.Config("login")
+		assert.Equal(t, tt.value, value, name)
+		assert.Equal(t, tt.clientID, r.ClientID, name)
+		assert.Equal(t, tt.withheld, slices.DeleteFunc(l.withheld, func(key string) bool { return key == "client.id" }), name)
+		release, _ := r.Config("release")
+		assert.Equal(t, "1.4", release, name)
+		haveSameKey := func(x, y sensitive.Clean) bool { return x.Entry().Key == y.Entry().Key }
+		assert.Len(t, slices.CompactFunc(slices.Clone(r.Configs), haveSameKey), len(r.Configs), name)
 	}
 }

@@ -14,8 +14,8 @@ import (
 // that kcfg opens, also those of package admin, while the application's own requests keep working.
 //
 // A client notices the change at its next sync, which client.Client.Refresh starts at once. Its Failed hook runs on another
-// goroutine, so wait for that call. Report and Override fail the test while syncs fail. Afterward, either of them makes
-// the client recover without its backoff.
+// goroutine, so wait for that call. Report, Override and Store fail the test while syncs fail. Afterward, Report or
+// Override makes the client recover without its backoff.
 func (c *Cluster) FailSyncs(fail bool) { c.net.failsSyncs.Store(fail) }
 
 // FailSyncs is like [Cluster.FailSyncs].

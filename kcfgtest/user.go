@@ -15,6 +15,8 @@ import (
 
 // AddUser lets clients authenticate with SASL PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512. Clients without SASL still
 // connect. A second call for a name replaces its password. SCRAM needs a name in ASCII and no authorization ID.
+//
+// As on Kafka, a wrong password or an unknown user fails with SASL_AUTHENTICATION_FAILED.
 func (c *Cluster) AddUser(name, password string) {
 	c.t.Helper()
 	c.users.add(c.t, name, password)

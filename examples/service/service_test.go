@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"log/slog"
+	"net"
 	"sync"
 	"testing"
 	"time"
@@ -64,6 +65,18 @@ func newCustomer(t *testing.T, c *kcfgtest.Cluster) func(order string) (receipt 
 		require.NoError(t, fetches.Err())
 		return string(fetches.Records()[0].Value)
 	}
+}
+
+// The options of the test cluster replace TLS and the dialer, so only this test shows that production needs no client.Principal.
+func TestTheProductionOptionsAreValid(t *testing.T) {
+	t.Setenv("KCFG_DISABLED", "false")
+	broker, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0") // the consumer starts to connect at once
+	require.NoError(t, err)
+	defer broker.Close()
+	cfg := config{brokers: []string{broker.Addr().String()}, user: "alice", password: sensitive.NewSecret(secret)}
+	s, err := newService(slog.New(slog.DiscardHandler), cfg)
+	require.NoError(t, err)
+	s.close()
 }
 
 func TestTheServiceHandlesEachOrderOnceAcrossARestart(t *testing.T) {

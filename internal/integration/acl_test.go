@@ -25,6 +25,12 @@ import (
 // that were created earlier.
 func (c *cluster) awaitACLs(user string, topics ...string) {
 	c.t.Helper()
+	c.awaitMetadataError(user, 0, topics...)
+}
+
+// awaitMetadataError waits until every broker gives a user that error code for the topics.
+func (c *cluster) awaitMetadataError(user string, code int16, topics ...string) {
+	c.t.Helper()
 	req := kmsg.NewPtrMetadataRequest()
 	for _, topic := range topics {
 		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &topic})
@@ -35,7 +41,7 @@ func (c *cluster) awaitACLs(user string, topics ...string) {
 			resp, err := req.RequestWith(c.t.Context(), broker)
 			require.NoError(t, err)
 			for _, topic := range resp.Topics {
-				require.Zero(t, topic.ErrorCode)
+				require.Equal(t, code, topic.ErrorCode)
 			}
 		})
 	}

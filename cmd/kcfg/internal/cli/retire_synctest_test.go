@@ -60,23 +60,60 @@ func TestCheckEndsWithTheOverridesThatCanGo(t *testing.T) {
 	})
 }
 
-func TestCheckGivesBothStepsAfterARestoreOrAnUndoneRemoval(t *testing.T) {
-	const remove = "alter --user alice --client-id infile --delete fetch.min.bytes -y"
-	for name, prepare := range map[string]func(*fixture){
-		"an undone removal": func(fx *fixture) { fx.mustRunLine(remove); fx.mustRunLine("undo LAST -y") },
-		"a restore": func(fx *fixture) {
-			backup := fx.writeTempFile(fx.exportedYAML())
-			fx.dropTopic("_kcfg_dynamic_configs")
-			fx.mustRunLine("restore " + backup + unguarded)
-		},
+func TestCheckGivesBothStepsAfterARestore(t *testing.T) {
+	withRedundantOverrides(t, func(fx *fixture) {
+		backup := fx.writeTempFile(fx.exportedYAML())
+		fx.dropTopic("_kcfg_dynamic_configs")
+		fx.mustRunLine("restore " + backup + unguarded)
+		assert.Regexp(fx, `client-id infile .*delete its entry.*run:\n  kcfg alter .*--delete`, fx.mustRunLine("check"))
+		fx.mustRunLine("alter --user alice --client-id infile --delete fetch.min.bytes -y")
+		fx.pruneInfile()
+	})
+}
+
+func TestDeletingTheEntryIsEnoughAfterAnUndoneRemoval(t *testing.T) {
+	withRedundantOverrides(t, func(fx *fixture) {
+		fx.mustRunLine("alter --user alice --client-id infile --delete fetch.min.bytes -y")
+		fx.mustRunLine("undo LAST -y")
+		assert.Regexp(fx, `client-id infile .*delete its entry from the overrides file.\n`, fx.mustRunLine("check"))
+		fx.pruneInfile()
+	})
+}
+
+// pruneInfile applies the file of withRedundantOverrides without the entry of infile, whose override must then be gone.
+func (fx *fixture) pruneInfile() {
+	fx.Helper()
+	entries := "[{user: alice, clientId: hotfix, key: fetch.min.bytes, value: 5}]"
+	fx.mustRunLine("apply --prune " + fx.writeTempFile(strings.Replace(emptyFileOfAlice, "[]", entries, 1)) + unguarded)
+	assert.NotContains(fx, fx.exportedYAML(), "infile")
+}
+
+func TestCheckKeepsAcksAllForEightDaysAfterARunThatNeedsIt(t *testing.T) {
+	const offer = "--client-id job --delete acks"
+	for name, tt := range map[string]struct {
+		run     func(*pushconfig.Report)
+		isNeedy bool
+	}{
+		"closed": {func(*pushconfig.Report) {}, true},
+		"killed": {func(r *pushconfig.Report) { r.Closed = false }, true},
+		"failing with a codec that is gone": {func(r *pushconfig.Report) {
+			r.Overrides = []pushconfig.Override{
+				{Key: "compression.type", Entity: "user", Value: "zstd", State: pushconfig.Applied, InForce: "zstd", Own: "none", Problem: "MESSAGE_TOO_LARGE"},
+			}
+		}, true},
+		"safe": {func(r *pushconfig.Report) { r.Configs = configs("client.id=job", "acks=all") }, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withRedundantOverrides(t, func(fx *fixture) {
-				prepare(fx)
-				assert.Regexp(fx, `client-id infile .*delete its entry.*run:\n  kcfg alter .*--delete`, fx.mustRunLine("check"))
-				fx.mustRunLine(remove)
-				entries := "[{user: alice, clientId: hotfix, key: fetch.min.bytes, value: 5}]"
-				fx.mustRunLine("apply --prune " + fx.writeTempFile(strings.Replace(emptyFileOfAlice, "[]", entries, 1)) + unguarded)
+			withDays(t, func(fx *fixture) {
+				fx.mustRunLine("alter --user alice --client-id job --set acks=all -y" + forceTarget)
+				fx.produceReports(jobReport("run", tt.run))
+				for _, pause := range []time.Duration{3 * time.Minute, 7 * oneDay, oneDay} {
+					time.Sleep(pause)
+					fx.produceReports(jobReport("service", func(r *pushconfig.Report) { // it has just restarted
+						r.Closed, r.Host, r.Configs = false, "host-2", configs("client.id=job", "acks=all")
+					}))
+					assert.Equal(fx, !tt.isNeedy || pause == oneDay, strings.Contains(fx.runLine("check").out, offer), pause)
+				}
 			})
 		})
 	}

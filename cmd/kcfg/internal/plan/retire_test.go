@@ -56,6 +56,8 @@ func TestAnOverrideIsRedundantOnlyIfNoKnownClientNeedsIt(t *testing.T) {
 	const userZstd, zstd = "*:compression.type=zstd ", "a:compression.type=zstd "
 	stopFirst := func(c *Cluster) { c.Stopped, c.Clients = c.Clients[:1], c.Clients[1:] }
 	hideFirst := func(c *Cluster) { c.Clients[0].ClientID, c.Clients[0].Withheld.ClientID = "", "secret" }
+	endFirst := func(c *Cluster) { c.Ended, c.Clients = c.Clients[:1], c.Clients[1:] }
+	endFirstBesideConsumer := func(c *Cluster) { endFirst(c); c.Clients[0].Kind, c.Clients[0].Configs = pushconfig.Consumer, nil }
 	for name, tt := range map[string]struct {
 		clients, overrides   string
 		edit                 func(*Cluster)
@@ -78,6 +80,14 @@ func TestAnOverrideIsRedundantOnlyIfNoKnownClientNeedsIt(t *testing.T) {
 		"a trial":                      {"a:zstd:all", "a:compression.type~zstd b:acks~all", nil, "", ""},
 		"no client":                    {"a:lz4:all", "b:acks=all", nil, "", "b"},
 		"a withheld client ID":         {"b:lz4:1 a:lz4:all", "a:acks=all b:acks=all", hideFirst, "", ""},
+		"a replaced run lacks it":      {"a:lz4:1 a:lz4:all", "a:acks=all", endFirst, "", ""},
+		"a replaced run has it":        {"a:lz4:all a:lz4:all", "a:acks=all", endFirst, "a", ""},
+		"that run has the user's":      {"a:lz4:1 a:lz4:all", "*:acks=all a:acks=all", endFirst, "a", ""},
+		"that run withheld its ID":     {"b:lz4:1 a:lz4:all", "a:acks=all", func(c *Cluster) { hideFirst(c); endFirst(c) }, "", ""},
+		"that run lacks a codec":       {"a:lz4:all a:zstd:all", zstd, endFirst, "a", ""},
+		"no guard sees that run":       {"a:lz4:all a:lz4:all", "a:acks=all", endFirstBesideConsumer, "", ""},
+		"a forgotten run lacks it":     {"a:lz4:1", "a:acks=all", endFirst, "", ""},
+		"a forgotten run has it":       {"a:lz4:all", "a:acks=all", endFirst, "", "a"},
 		"a suspension":                 {"a:lz4:all", "a:acks=all b:acks=all", func(c *Cluster) { c.Header.Suspended = true }, "", ""},
 		"missing reports":              {"a:lz4:all", "a:acks=all b:acks=all", func(c *Cluster) { c.LacksReports = true }, "", ""},
 	} {

@@ -18,34 +18,37 @@ func TestPagesOfferOnlyTheRemovalsThatCheckOffers(t *testing.T) {
 	byHand := newOverride(svc.Client("fixed"), "acks", "all")
 	inFile, restored := byHand, byHand
 	inFile.FileSetting, byHand.FileSetting = &byHand.Setting, new(dynconfig.Setting)
-	undo := dynconfig.Event{IsUndo: true, At: time.Now(), Overrides: []dynconfig.Override{inFile}}
+	replacedRun := func(acks string) admin.Reports {
+		r := newReport("0", "fixed", pushconfig.Producer, map[string]string{"acks": acks, "enable.idempotence": "false"})
+		r.Closed, r.Since, r.At = true, time.Now().Add(-72*time.Hour), time.Now().Add(-24*time.Hour)
+		return admin.Reports{Closed: []admin.ClientReport{r}, ClosedSince: time.Now().Add(-time.Hour)}
+	}
 	trial := dynconfig.Override{Entity: svc.Client("weak"), Key: "acks"}
 	trial.Trial = &dynconfig.Trial{Value: new("all"), Until: time.Now().Add(time.Hour)}
 	const command, entry = "--client-id fixed --delete acks", "delete its entry"
 	const both = "(?s)" + command + ".*" + entry
 	for name, tt := range map[string]struct {
 		stored  []dynconfig.Override
-		history []dynconfig.Event
-		lacking admin.Reports
+		reports admin.Reports
 		readErr error
 		want    string
 	}{
-		"the code has the value": {stored: []dynconfig.Override{byHand}, want: command},
-		"a file's override":      {stored: []dynconfig.Override{inFile}, want: entry},
-		"a restored override":    {stored: []dynconfig.Override{restored}, want: both},
-		"an undone removal":      {stored: []dynconfig.Override{inFile}, history: []dynconfig.Event{undo}, want: entry},
-		"missing reports":        {stored: []dynconfig.Override{byHand}, readErr: io.EOF},
-		"an unread past":         {stored: []dynconfig.Override{byHand}, lacking: admin.Reports{PastErr: io.EOF}},
-		"a truncated past":       {stored: []dynconfig.Override{inFile}, lacking: admin.Reports{Truncated: true}},
-		"no known client":        {stored: []dynconfig.Override{newOverride(svc.Client("monthly"), "acks", "all")}},
-		"beneath a trial":        {stored: []dynconfig.Override{newOverride(svc, "acks", "all"), trial}, want: "End the trial"},
+		"the code has the value":  {stored: []dynconfig.Override{byHand}, want: command},
+		"a file's override":       {stored: []dynconfig.Override{inFile}, want: entry},
+		"a restored override":     {stored: []dynconfig.Override{restored}, want: both},
+		"an earlier run needs it": {stored: []dynconfig.Override{byHand}, reports: replacedRun("1")},
+		"an earlier run has it":   {stored: []dynconfig.Override{byHand}, reports: replacedRun("all"), want: command},
+		"missing reports":         {stored: []dynconfig.Override{byHand}, readErr: io.EOF},
+		"an unread past":          {stored: []dynconfig.Override{byHand}, reports: admin.Reports{PastErr: io.EOF}},
+		"a truncated past":        {stored: []dynconfig.Override{inFile}, reports: admin.Reports{Truncated: true}},
+		"no known client":         {stored: []dynconfig.Override{newOverride(svc.Client("monthly"), "acks", "all")}},
+		"beneath a trial":         {stored: []dynconfig.Override{newOverride(svc, "acks", "all"), trial}, want: "End the trial"},
 	} {
-		reader, reports := newSmallReader(t), tt.lacking
+		reader, reports := newSmallReader(t), tt.reports
 		reports.Clients = []admin.ClientReport{
 			newReport("1", "fixed", pushconfig.Producer, nil),
 			newReport("2", "weak", pushconfig.Producer, map[string]string{"acks": "1", "enable.idempotence": "false"}),
 		}
-		reader.teams[0].events = tt.history
 		reader.teams[0].update(reports, admin.Overrides{Header: dynconfig.Header{Version: 1}, All: tt.stored}, tt.readErr, reader.rules, time.Now())
 		reader.rebuildModel(t.Context())
 		page := get(t, newHandler(reader), "/overrides").Body.String()

@@ -186,6 +186,21 @@ func TestAlterKeepsTheConfigsThatAnOverridesTopicNeeds(t *testing.T) {
 	})
 }
 
+func TestARefusedOverrideGetsNoAdviceAboutQuotas(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRunLine("setup")
+		fx.produceReports(newReport("one", nil))
+		fx.mustRunLine("alter -y --user-defaults --set consumer_byte_rate=5000")
+		r := fx.runLine("alter -y --user alice --set session.timeout.ms=5000")
+		assert.Contains(fx, r.err, "Force refused-by-all only if the value is for clients that start later.")
+		assert.NotContains(fx, r.out+r.err, "quota")
+
+		assert.Contains(fx, fx.mustRunLine("alter --dry-run --user alice --set session.timeout.ms=30000"), "alice has a quota")
+		r = fx.runLine("alter -y --client-id orders --set consumer_byte_rate=1000")
+		assert.Contains(fx, r.out+r.err, "only if you are about to delete that quota")
+	})
+}
+
 func TestAQuotaThatNoClientWouldGetIsRefused(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		const quota = "alter --client-id orders --set producer_byte_rate=1000"

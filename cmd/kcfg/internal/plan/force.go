@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// safeToForce gives the condition under which an operator may bypass a guard. It omits the guards for broker-side configs and
-// for the interval, because each of their findings names its own condition.
+// safeToForce gives the condition under which an operator may bypass a guard. It omits quotas, broker-side configs and the
+// interval, because each of their findings names its own condition.
 var safeToForce = map[string]string{
 	unknownTarget: "the name is right; to remove acks=all, also make sure that no job still needs it",
-	RefusedByAll:  "the value is for clients that start later, or you are about to delete the quota that takes precedence",
+	RefusedByAll:  "the value is for clients that start later",
 	acksZero:      "you can afford to lose records",
 	lateHeartbeat: "you accept that one late heartbeat can evict a member",
 	newViolation:  "you accept that clients violate the rule",

@@ -650,6 +650,21 @@ func TestListingsWarnOfAnIntervalThatTheyDoNotCover(t *testing.T) {
 	})
 }
 
+func TestListingsWarnOfALongerIntervalThatOnlyThePastShows(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		const warning = "but a client has a longer interval"
+		restore := "restore --dry-run --interval 5m --force lost-overrides " + fx.writeTempFile(emptyBackup)
+		fx.loseHourlyOverrides(30 * time.Minute)
+		for _, line := range []string{"clients", "check", restore} {
+			assert.Contains(fx, fx.runLine(line).err, warning, line)
+		}
+		time.Sleep(4 * time.Hour) // a client that still had that interval would have reported again
+		for _, line := range []string{"clients", "check", restore} {
+			assert.NotContains(fx, fx.runLine(line).err, warning, line)
+		}
+	})
+}
+
 func TestSetupAdvisesARestoreBeforeItGuardsTheInterval(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRunLine("setup --interval 6h")

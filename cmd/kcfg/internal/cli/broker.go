@@ -21,6 +21,9 @@ The RPCs cannot list clients. To use the commands clients, status or serve, run
 "kcfg setup --bootstrap-server localhost:9092" before you start the clients. They then use the two
 topics, as on Apache Kafka.
 
+A restart loses all overrides, and clients drop them at their next poll. To keep overrides that were
+in the topics, run "kcfg setup --reports-only" before that poll, and then "kcfg restore".
+
 With --demo, the broker is already set up and runs about 60 clients of an example shop,
 some with typical misconfigurations. Try "kcfg check --bootstrap-server localhost:9092" on it.
 

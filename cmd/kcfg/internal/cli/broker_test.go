@@ -84,17 +84,6 @@ func TestBrokerServesAndLogsTheRPCs(t *testing.T) {
 	var errOut bytes.Buffer
 	assert.Equal(t, exitFailed, Run(t.Context(), &errOut, &errOut, append(bootstrap, "clients")))
 	assert.Contains(t, errOut.String(), "the RPC transport cannot list clients")
-	assert.Equal(t, exitOK, Run(t.Context(), &errOut, &errOut, append(bootstrap, "setup", "--interval", "1m")))
-	assert.Contains(t, errOut.String(), "recreate the 1 override set through the RPCs")
-}
-
-func TestSetupForReportsOnlyWarnsThatOverridesFromTheRPCsAreLost(t *testing.T) {
-	_, addr, _ := startBroker(t, "--port", "0")
-	mustRun(t, "alter", "--bootstrap-server", addr, "--user", "alice", "--set", "acks=all", "--yes")
-	var out bytes.Buffer
-	assert.Equal(t, exitOK, Run(t.Context(), &out, &out, []string{"setup", "--bootstrap-server", addr, "--reports-only"}))
-	assert.Contains(t, out.String(), "they lose the 1 override set through the RPCs")
-	assert.NotContains(t, out.String(), "kcfg alter")
 }
 
 func TestBrokerAutoCreatesTopicsExceptTheKcfgTopics(t *testing.T) {

@@ -263,6 +263,70 @@ func TestRestoreNeedsNoForceOnABrokerWithRPCsAndNoTopics(t *testing.T) {
 	})
 }
 
+// withEmbeddedBroker calls fn with a broker like that of "kcfg broker", and a running producer.
+func withEmbeddedBroker(t *testing.T, fn func(fx *fixture, producer *client.Client, restart func())) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		var network kfake.VirtualNetwork
+		start := func() *fakebroker.Cluster {
+			b, err := fakebroker.New(fakebroker.Listen(network.Listen), fakebroker.Ports(9092), fakebroker.DynamicConfigs(), fakebroker.TopicsOnDemand())
+			require.NoError(t, err)
+			return b
+		}
+		b := start()
+		defer func() { b.Close() }()
+		fx := &fixture{T: t, clientOpts: []kgo.Opt{kgo.SeedBrokers(b.Addrs()...), kgo.Dialer(network.DialContext)}}
+		producer, err := client.New(slices.Concat(fx.clientOpts, []kgo.Opt{kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.LeaderAck())}))
+		require.NoError(t, err)
+		defer producer.Close()
+		require.NoError(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+		fn(fx, producer, func() { b.Close(); b = start() })
+	})
+}
+
+const raiseAnonymousAcks = "alter --user ANONYMOUS --set acks=all --yes"
+
+func TestSetupDropsTheOverridesOfTheRPCsOnlyIfForced(t *testing.T) {
+	for _, setup := range []string{"setup", "setup --reports-only"} {
+		withEmbeddedBroker(t, func(fx *fixture, producer *client.Client, _ func()) {
+			overridesOfProducer := func() []pushconfig.Override {
+				time.Sleep(2 * time.Hour) // a route lasts for an hour
+				return producer.Status().Overrides
+			}
+			fx.mustRunLine(raiseAnonymousAcks)
+			r := fx.runLine(setup)
+			assert.Equal(fx, exitFailed, r.code, setup)
+			assert.Regexp(fx, `drop the 1 override set over the RPCs(?s:.*)nothing was changed.*--force lost-overrides`, r.err, setup)
+			assert.Len(fx, overridesOfProducer(), 1, setup)
+
+			assert.Equal(fx, exitOK, fx.runLine(setup+" --force lost-overrides").code, setup)
+			assert.Empty(fx, overridesOfProducer(), setup)
+		})
+		withEmbeddedBroker(t, func(fx *fixture, producer *client.Client, _ func()) {
+			require.NoError(fx, producer.Refresh(fx.Context())) // the broker stores its supported keys like an override
+			fx.mustRunLine(setup)
+		})
+	}
+}
+
+func TestOverridesSurviveTheRestartOfTheEmbeddedBrokerWithARestore(t *testing.T) {
+	withEmbeddedBroker(t, func(fx *fixture, producer *client.Client, restart func()) {
+		fx.mustRunLine("setup")
+		time.Sleep(2 * time.Hour)
+		fx.mustRunLine(raiseAnonymousAcks)
+		export := fx.writeTempFile(fx.exportedYAML())
+		time.Sleep(10 * time.Minute)
+
+		restart()
+		fx.mustRunLine("setup --reports-only")
+		time.Sleep(10 * time.Minute)
+		assert.Contains(fx, fx.runLine("setup").err, "--force lost-overrides")
+		fx.mustRunLine("restore --yes " + export)
+		time.Sleep(10 * time.Minute)
+		assert.Len(fx, producer.Status().Overrides, 1)
+	})
+}
+
 func TestSetupCreatesTopicsOnFewBrokersOnlyIfTransactionsWork(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		var down atomic.Bool

@@ -43,7 +43,7 @@ func TestHistoryCountsAllOfAnUndoAsUndoneAfterCompaction(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		fx.kfake.Compact()
-		require.NotRegexp(fx, `acks +- +all for 50%`, fx.mustRun("history"), "the trial's first record is gone")
+		require.NotRegexp(fx, `acks +- +all for a canary`, fx.mustRun("history"), "the trial's first record is gone")
 		fx.mustRunLine("undo LAST -y")
 		assert.Empty(fx, fx.storedValues())
 		assert.Zero(fx, fx.lastChangeID(), "no change is left to undo")

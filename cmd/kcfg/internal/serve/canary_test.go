@@ -2,12 +2,16 @@ package serve
 
 import (
 	"fmt"
+	"html"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -64,4 +68,34 @@ func TestTheRowOfATrialCountsOnlyItsClientsAsApplied(t *testing.T) {
 	assert.Contains(t, row, applied+"1 client")
 	assert.Contains(t, api, `"applied":3`)
 	assert.Contains(t, metrics, `state="applied",user="svc"} 3`)
+}
+
+func TestPagesNameTheGroupsOfACanaryAndOnlyJSONItsThreshold(t *testing.T) {
+	now := time.Now()
+	canary := dynconfig.Override{Entity: dynconfig.User("svc"), Key: dynconfig.SessionTimeout, By: "alice", At: now}
+	canary.Trial = &dynconfig.Trial{Value: new("60000"), Percent: 83}
+	var reports admin.Reports
+	var selected []string
+	for _, group := range []string{"a<b", "billing", "mail", "search", "stock"} {
+		r := newReport(group, "orders-api", pushconfig.Consumer, map[string]string{dynconfig.SessionTimeout: "45000"})
+		r.Group, r.Accepts = group, []string{dynconfig.SessionTimeout}
+		reports.Clients = append(reports.Clients, r)
+		if canary.Trial.Covers(group) {
+			selected = append(selected, output.Quote(group))
+		}
+	}
+	require.Len(t, selected, 4)
+	reader := newSmallReader(t)
+	team, stored := reader.teams[0], []dynconfig.Override{canary}
+	team.update(reports, admin.Overrides{Header: dynconfig.Header{Version: 1}, All: stored}, nil, reader.rules, now)
+	team.history = team.historyRows([]dynconfig.Event{{ID: 2, At: now, Overrides: stored}}, now)
+	reader.rebuildModel(t.Context())
+
+	h, groups := newHandler(reader), "60000 for the groups "+strings.Join(selected, ", ")
+	for path, want := range map[string]string{"/": groups + ".", "/overrides": groups + "</b>", "/history": "60000 for a canary (started)"} {
+		body := get(t, h, path).Body.String()
+		assert.Contains(t, html.UnescapeString(body), want, path)
+		assert.NotRegexp(t, "83%|a<b", body, path)
+	}
+	assert.Contains(t, get(t, h, "/api/overrides").Body.String(), "60000 for 83%")
 }

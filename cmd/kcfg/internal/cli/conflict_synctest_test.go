@@ -255,12 +255,14 @@ func (fx *fixture) storedEntry() (e modelEntry) {
 // mergeModel is the table of "Changes by hand" in docs/scripts.md. It knows nothing of records or the history.
 type mergeModel struct {
 	stored, lastGiven modelEntry
+	isFilesTrial      bool // a file has started or edited the stored trial
 }
 
 // merge returns the row of the table for an entry, and the override afterwards.
 func (m *mergeModel) merge(e modelEntry) (row string, stored modelEntry) {
 	isByHand := !m.stored.hasValuesOf(m.lastGiven)
-	editsOwnTrial := m.stored.trial != "" && m.stored.trial == m.lastGiven.trial && e.percent != m.lastGiven.percent
+	isOwnTrial := m.isFilesTrial || m.stored.percent == m.lastGiven.percent
+	editsOwnTrial := isOwnTrial && m.stored.trial != "" && m.stored.trial == m.lastGiven.trial && e.percent != m.lastGiven.percent
 	switch {
 	case e != m.stored && editsOwnTrial && (e.hasValuesOf(m.stored) || e == modelEntry{value: m.stored.value}):
 		return "edits", e
@@ -315,6 +317,9 @@ func (fx *fixture) checkMergeHistory(random *rand.Rand, rows map[string]int) {
 			if m.stored = fx.storedEntry(); m.stored != before {
 				beforeHand = before
 			}
+			if m.stored.trial != before.trial {
+				m.isFilesTrial = m.stored.trial == m.lastGiven.trial && m.stored.percent == m.lastGiven.percent
+			}
 			fx.Logf("%s: %v", step, m.stored)
 			continue
 		}
@@ -336,6 +341,6 @@ func (fx *fixture) checkMergeHistory(random *rand.Rand, rows map[string]int) {
 		}
 		require.Equal(fx, wantCode, r.code, r.out+r.err)
 		require.Equal(fx, want, fx.storedEntry(), r.out)
-		m.stored = want
+		m.stored, m.isFilesTrial = want, m.isFilesTrial || row == "edits"
 	}
 }

@@ -67,11 +67,11 @@ func TestAMergeThatChangesNothingWatchesTheLastChange(t *testing.T) {
 		events func(*fixture, *mergedPod) // after the merge that stored the entry
 		want   int
 	}{
-		"a new value is applied":      {value, func(_ *fixture, p *mergedPod) { p.apply() }, exitOK},
-		"an old canary is healthy":    {canary, func(_ *fixture, p *mergedPod) { p.apply(); later() }, exitOK},
-		"a much later pod is pending": {value, func(fx *fixture, p *mergedPod) { p.apply(); later(); fx.startMergedPod("new") }, exitOK},
-		"the only pod is silent":      {value, func(_ *fixture, p *mergedPod) { p.apply(); later(); p.kill(); time.Sleep(150 * time.Second) }, exitOK},
-		"a scale-down to zero":        {value, func(_ *fixture, p *mergedPod) { p.apply(); later(); p.close() }, exitOK},
+		"a new value":          {value, func(_ *fixture, p *mergedPod) { p.apply() }, exitOK},
+		"a healthy canary":     {canary, func(_ *fixture, p *mergedPod) { p.apply(); later() }, exitOK},
+		"a new pod is pending": {value, func(fx *fixture, p *mergedPod) { p.apply(); later(); fx.startMergedPod("new") }, exitOK},
+		"a silent pod":         {value, func(_ *fixture, p *mergedPod) { p.apply(); later(); p.kill(); time.Sleep(150 * time.Second) }, exitOK},
+		"a scale-down to zero": {value, func(_ *fixture, p *mergedPod) { p.apply(); later(); p.close() }, exitOK},
 
 		"an old pod is pending":      {value, func(*fixture, *mergedPod) { later() }, exitTimedOut},
 		"the value has ended a pod":  {value, func(_ *fixture, p *mergedPod) { p.apply(); p.close() }, exitTimedOut},

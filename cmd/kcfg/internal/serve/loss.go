@@ -24,7 +24,7 @@ type loss struct {
 	Command string    `json:"command"`
 	// Missing is set once the new topic has other overrides.
 	Missing []lostOverride `json:"missing,omitempty"`
-	// LacksReports is set if the reports topic is gone too. The restore creates it, so that needs no banner of its own.
+	// LacksReports is set if the reports topic is gone too. Its own banner must wait until after the restore.
 	LacksReports bool `json:"-"`
 
 	isMissing map[dynconfig.Target]bool // the targets of Missing
@@ -116,10 +116,11 @@ func (t *team) detectLoss(reports admin.Reports, stored admin.Overrides, reports
 		l.setMissing(missing)
 	}
 	names := control.DefaultNames(t.prefix)
-	l.Cause = "The topic " + names.Overrides + " " + l.Cause
+	subject := "The topic " + names.Overrides
 	if l.LacksReports = l.isTotal() && lacksTopic(reportsErr); l.LacksReports {
-		l.Cause += " The topic " + names.Reports + " is missing too."
+		subject = "The topic " + names.Reports + " is missing, and the topic " + names.Overrides
 	}
+	l.Cause = subject + " " + l.Cause
 	if t.loss != nil {
 		l.Since = t.loss.Since
 	}

@@ -254,21 +254,30 @@ func TestABrokerThatHasLostBothTopicsGetsOneBanner(t *testing.T) {
 				_, err = adm.AlterOverrides(t.Context(), admin.Change{}, trial)
 				require.NoError(t, err)
 			}
-			read := newReadFunc(t, adm)
+			follower := adm.Follow()
+			defer follower.Close()
+			reader := &clusterReader{rules: builtInRules(t), teams: []*team{{follower: follower, admin: adm}}, logProblem: func(string) {}}
+			read := func() string {
+				for range 2 { // the first read may only find that its connection is closed
+					reader.readTeam(t.Context(), reader.teams[0])
+				}
+				return get(t, newHandler(reader), "/overrides").Body.String()
+			}
 			require.Contains(t, read(), "kcfg setup", name)
 			require.NotContains(t, read(), "Overrides are lost", name)
 			setUp()
 			require.Contains(t, read(), "Trial running", name)
 
 			broker.Close()
+			reader.groupsProblem = reader.groupsProblem.afterRead(io.EOF, "the groups", time.Now()) // until their next read
 			start()
 			got := read()
 			assert.Equal(t, 1, strings.Count(got, `class="note`), name)
-			assert.Regexp(t, "(?s)was deleted.*_kcfg_clients is missing too.*kcfg restore FILE.*Showing data from", got, name)
+			assert.Regexp(t, "(?s)_kcfg_clients is missing.*was deleted.*kcfg restore FILE.*Showing data from", got, name)
 			assert.NotContains(t, got, "kcfg setup", name)
 
 			setUp()
-			assert.NotRegexp(t, "Overrides are lost|missing too", read(), name)
+			assert.NotRegexp(t, "Overrides are lost|is missing", read(), name)
 		})
 	}
 }

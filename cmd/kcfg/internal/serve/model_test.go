@@ -199,5 +199,6 @@ func TestAClientWithoutAuthenticationBelongsToAnonymous(t *testing.T) {
 	} {
 		assert.Contains(t, get(t, h, path).Body.String(), want, path)
 	}
-	assert.Contains(t, get(t, h, "/metrics").Body.String(), `kcfg_violations{owner="",rule="durable-writes",severity="error"} 1`, "rules see no owner")
+	metrics := get(t, h, "/metrics").Body.String()
+	assert.Contains(t, metrics, `kcfg_violations{owner="",rule="durable-writes",severity="error"} 1`, "rules see no owner")
 }

@@ -71,8 +71,9 @@ func (s *strangers) concerns(g *fleet.ConsumerGroup) bool {
 func (s *strangers) notes() (notes []string) {
 	add := func(host, client, groups string) {
 		if host != "" {
-			notes = append(notes, "a "+client+" on "+host+" has reported that its group ID contains a password, so the "+groups+
-				" with members that do not report are withheld, and so are those members; change the password, and then restart kcfg serve")
+			notes = append(notes, "a "+client+" on "+host+" has reported that its group ID contains a password. "+
+				"So in "+groups+", each member that does not report is withheld, and so is its group. "+
+				"Change the password, and then restart kcfg serve")
 		}
 	}
 	add(s.shareHost, "share consumer", "share groups")

@@ -64,7 +64,7 @@ func TestMembersStayHiddenAfterTheClientWithAPasswordHasStopped(t *testing.T) {
 		j.readBoth(2*time.Hour, admin.Reports{}, groupOf(first.Name), groupOf(next.Name)),
 	} {
 		assert.NotContains(t, got, "hunter2")
-		assert.Regexp(t, passwordNote+".*change the password, and then restart kcfg serve", got)
+		assert.Regexp(t, passwordNote+".*Change the password, and then restart kcfg serve", got)
 	}
 	j.readBoth(3*time.Hour, admin.Reports{})
 	assert.Empty(t, j.secrets.strangers.groups, "brokers no longer list them")

@@ -1427,7 +1427,9 @@ func TestStatusFailsForLiveClientsThatUseAnOverrideButCannotPoll(t *testing.T) {
 		}
 
 		for i := range 7 {
-			fx.produceReports(keepingAcksAll(fmt.Sprint(i), "alice", fmt.Sprint("two\nlines ", i)))
+			r := keepingAcksAll(fmt.Sprint(i), "alice", fmt.Sprint("two\nlines ", i))
+			r.Host = fmt.Sprint("pod-", i) // on one host, they would look like a crash loop
+			fx.produceReports(r)
 		}
 		r := fx.runLine("status -o json")
 		assert.True(fx, json.Valid([]byte(r.out)))

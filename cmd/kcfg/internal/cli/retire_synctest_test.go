@@ -97,9 +97,10 @@ func TestCheckKeepsAcksAllForEightDaysAfterARunThatNeedsIt(t *testing.T) {
 		"closed": {func(*pushconfig.Report) {}, true},
 		"killed": {func(r *pushconfig.Report) { r.Closed = false }, true},
 		"failing with a codec that is gone": {func(r *pushconfig.Report) {
-			r.Overrides = []pushconfig.Override{
-				{Key: "compression.type", Entity: "user", Value: "zstd", State: pushconfig.Applied, InForce: "zstd", Own: "none", Problem: "MESSAGE_TOO_LARGE"},
-			}
+			r.Overrides = []pushconfig.Override{{
+				Key: "compression.type", Entity: "user", Value: "zstd", State: pushconfig.Applied,
+				InForce: "zstd", Own: "none", Problem: "MESSAGE_TOO_LARGE",
+			}}
 		}, true},
 		"safe": {func(r *pushconfig.Report) { r.Configs = configs("client.id=job", "acks=all") }, false},
 	} {

@@ -269,7 +269,8 @@ func withEmbeddedBroker(t *testing.T, fn func(fx *fixture, producer *client.Clie
 	synctest.Test(t, func(t *testing.T) {
 		var network kfake.VirtualNetwork
 		start := func() *fakebroker.Cluster {
-			b, err := fakebroker.New(fakebroker.Listen(network.Listen), fakebroker.Ports(9092), fakebroker.DynamicConfigs(), fakebroker.TopicsOnDemand())
+			b, err := fakebroker.New(fakebroker.Listen(network.Listen), fakebroker.Ports(9092),
+				fakebroker.DynamicConfigs(), fakebroker.TopicsOnDemand())
 			require.NoError(t, err)
 			return b
 		}

@@ -147,6 +147,34 @@ func TestARevokedReadIsADenialAndItsReportSaysThatItWasRevoked(t *testing.T) {
 	})
 }
 
+func TestTheDenialOfABrokerThatIsStartingNamesNoACL(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		warnings := countWarnings(t, cannotPoll)
+		c := testcluster.New(t, kfake.NumBrokers(1)).Setup(admin.Setup{})
+		var failures failedCalls
+		cl := c.Client(nil, failures.option())
+		require.NoError(t, cl.Refresh(t.Context()))
+		var isStarting atomic.Bool
+		c.ControlKey(kmsg.Metadata.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			c.KeepControl()
+			resp := r.ResponseKind().(*kmsg.MetadataResponse) // lists no brokers
+			resp.ClusterID = new("kfake")
+			for _, asked := range r.(*kmsg.MetadataRequest).Topics {
+				resp.Topics = append(resp.Topics, kmsg.MetadataResponseTopic{Topic: asked.Topic, ErrorCode: kerr.TopicAuthorizationFailed.Code})
+			}
+			return resp, nil, isStarting.Load()
+		})
+
+		isStarting.Store(true)
+		for place, err := range syncErrors(t, cl, &failures) {
+			assert.Empty(t, missingACL(err), place)
+		}
+		assert.Zero(t, warnings())
+		isStarting.Store(false)
+		require.NoError(t, cl.Refresh(t.Context()))
+	})
+}
+
 func TestAnOperatorWhoCannotSeeTheTopicsGetsNoAuthorizationError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newSecuredCluster(t)

@@ -6,10 +6,13 @@ import (
 
 	"go.uber.org/goleak"
 
-	_ "github.com/kcfg-go/kcfg/internal/testenv"
+	"github.com/kcfg-go/kcfg/internal/testenv"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testenv.SaveCPU()
+	goleak.VerifyTestMain(m)
+}
 
 const minute = time.Minute
 

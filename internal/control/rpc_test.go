@@ -12,13 +12,16 @@ import (
 
 	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/internal/fakebroker"
-	_ "github.com/kcfg-go/kcfg/internal/testenv"
+	"github.com/kcfg-go/kcfg/internal/testenv"
 	"github.com/kcfg-go/kcfg/internal/wire"
 	"github.com/kcfg-go/kcfg/pushconfig"
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testenv.SaveCPU()
+	goleak.VerifyTestMain(m)
+}
 
 func TestAReportWithoutConfigurationsIsNotPushed(t *testing.T) {
 	b, err := fakebroker.New(fakebroker.Policy(nil))

@@ -27,7 +27,10 @@ var (
 	seedsFrom = flag.Uint64("seeds.from", 1+rand.Uint64N(1e9), "the first seed of -seeds and -seeds.for")
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testenv.SaveCPU()
+	goleak.VerifyTestMain(m)
+}
 
 // seeds returns the seeds of a generated test: the fixed ones, and then those that the flags ask for. A quick test
 // takes perCount seeds for each one that -seeds counts.

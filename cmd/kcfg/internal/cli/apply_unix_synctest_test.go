@@ -10,6 +10,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kfake"
+
+	"github.com/kcfg-go/kcfg/internal/testenv"
 )
 
 // commitAndCheckOut commits the overrides file $2 to the repository in $1, and enters a clone in $3.
@@ -20,6 +22,7 @@ cd "$1" && git init -qb main && echo "$2" >overrides.yaml && git add . &&
 `
 
 func TestTheManualsJobsForCIKeepTheClusterLikeTheFile(t *testing.T) {
+	testenv.Parallel(t)
 	_, block, _ := strings.Cut(readScript(t, "docs/scripts.md"), "```bash\n")
 	block, _, _ = strings.Cut(block, "```")
 	jobs := strings.Split(block, "\n\n")

@@ -12,10 +12,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kcfg-go/kcfg/internal/testenv"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 func TestTheCanaryScriptConfirmsNothingWhileTheReportsOfItsTrialCannotBeRead(t *testing.T) {
+	testenv.Parallel(t)
 	script := readScript(t, "examples/canary/canary.sh")
 	withCluster(t, func(fx *fixture) {
 		const runs = 50

@@ -281,6 +281,7 @@ func (m *mergeModel) merge(e modelEntry) (row string, stored modelEntry) {
 }
 
 func TestApplyFollowsTheManualsTableInEveryHistory(t *testing.T) {
+	testenv.Parallel(t)
 	rows := make(map[string]int)
 	for seed := range testenv.Seeds(*mergeSeeds) {
 		t.Run(fmt.Sprint(*mergeSeedsFrom+seed), func(t *testing.T) {

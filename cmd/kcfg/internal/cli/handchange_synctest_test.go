@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/testenv"
 )
 
 // The steps of these tests are the fields of a file's entry, which CI merges, or one of these commands.
@@ -58,6 +59,7 @@ func (fx *fixture) runSteps(merge func(string) string, steps ...string) {
 }
 
 func TestApplyNeverReversesAChangeByHand(t *testing.T) {
+	testenv.Parallel(t)
 	for name, tt := range map[string]struct {
 		steps []string
 		last  string

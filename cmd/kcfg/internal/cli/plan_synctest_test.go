@@ -634,6 +634,7 @@ func (g generator) checkPollProblems(fx *fixture) (refusals []string) {
 }
 
 func TestAPollProblemNeverTurnsARefusedChangeIntoAnAcceptedOne(t *testing.T) {
+	testenv.Parallel(t)
 	var refusals []string
 	for seed := *guardSeedsFrom; seed < *guardSeedsFrom+testenv.Seeds(*guardSeeds); seed++ {
 		withCluster(t, func(fx *fixture) {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/testenv"
 	"github.com/kcfg-go/kcfg/internal/timex"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -425,6 +426,7 @@ func TestRestoreSeesAnOverrideInUseOnADistantCluster(t *testing.T) {
 
 // An export repeats the reason of one change for each of its overrides.
 func TestRestoreReadsALargeExport(t *testing.T) {
+	testenv.Parallel(t)
 	const exportLine = "describe --entity-type overrides --output yaml"
 	file := "version: 1\ncluster: kfake\noverrides:\n"
 	for i := range 400 {

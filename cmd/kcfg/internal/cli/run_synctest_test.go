@@ -37,6 +37,7 @@ import (
 	"github.com/kcfg-go/kcfg/internal/fakebroker"
 	"github.com/kcfg-go/kcfg/internal/fakebroker/memnet"
 	"github.com/kcfg-go/kcfg/internal/kgox"
+	"github.com/kcfg-go/kcfg/internal/testenv"
 	"github.com/kcfg-go/kcfg/internal/timex"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -165,6 +166,7 @@ func (fx *fixture) repeatReport(r pushconfig.Report, partition int32, pause time
 func withTwoSecondInterval(r *pushconfig.Report) { r.IntervalMillis = 2000 }
 
 func TestTheREADMEsFirstOverrideWorksOnADistantCluster(t *testing.T) {
+	testenv.Parallel(t)
 	for _, delay := range []time.Duration{80 * time.Millisecond, 150 * time.Millisecond, 250 * time.Millisecond} {
 		for run := range 2 { // a client's partition is random
 			t.Run(fmt.Sprint(delay, " ", run), func(t *testing.T) {
@@ -725,6 +727,7 @@ func (r silentResult) assertStored(t *testing.T, within time.Duration) {
 }
 
 func TestEveryChangeIsStoredWhileAnUnneededBrokerIsSilent(t *testing.T) {
+	testenv.Parallel(t)
 	run := 0
 	for _, command := range []string{"alter", "quota and override", "apply", "undo", "confirm", "suspend", "resume"} {
 		for _, silence := range slices.Sorted(maps.Keys(silences)) {

@@ -36,11 +36,13 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/fakebroker"
 	"github.com/kcfg-go/kcfg/internal/fakebroker/memnet"
+	"github.com/kcfg-go/kcfg/internal/testenv"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 // The interval is 5 minutes, because with a short one, a killed client is silent before its repeats are overdue.
 func TestViewsAgreeWithEachOtherThroughFailuresKillsAndUndos(t *testing.T) {
+	testenv.Parallel(t)
 	for i := range *agreeSeeds {
 		seed := *agreeFrom + i
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
@@ -230,6 +232,7 @@ const (
 )
 
 func TestCommandsAPIAndMetricsAgreeWithTheRequestsAtTheBroker(t *testing.T) {
+	testenv.Parallel(t)
 	for i := range *agreeSeeds {
 		seed := *agreeFrom + i
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

@@ -1284,6 +1284,7 @@ func (fx *fixture) checkStatusAgainst(topics []*replicatedTopic) (mustFail, must
 }
 
 func TestStatusSucceedsOnlyWhileBrokersAcceptEachTopic(t *testing.T) {
+	testenv.Parallel(t)
 	failures := 0
 	for seed := *rejectedSeedsFrom; seed < *rejectedSeedsFrom+testenv.Seeds(*rejectedSeeds); seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

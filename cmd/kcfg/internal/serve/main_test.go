@@ -11,7 +11,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
-	_ "github.com/kcfg-go/kcfg/internal/testenv"
+	"github.com/kcfg-go/kcfg/internal/testenv"
 )
 
 // serveArg is the argument that makes the test binary run the server. The next argument is a broker's
@@ -20,6 +20,7 @@ const serveArg = "serve"
 
 func TestMain(m *testing.M) {
 	if len(os.Args) < 2 || os.Args[1] != serveArg {
+		testenv.SaveCPU()
 		goleak.VerifyTestMain(m) // runs the tests and exits
 	}
 	ctx, stop := context.WithCancel(context.Background())

@@ -56,18 +56,6 @@ func TestACLsPrintsWithoutTheClustersACLsOnlyForDeny(t *testing.T) {
 	})
 }
 
-// hidePrincipal wraps the command's connections, which could then use a client certificate for all that kcfg knows.
-func (fx *fixture) hidePrincipal() {
-	cl, err := kgo.NewClient(fx.clientOpts...)
-	require.NoError(fx, err)
-	defer cl.Close()
-	dial := cl.OptValue(kgo.Dialer).(func(context.Context, string, string) (net.Conn, error))
-	fx.clientOpts = append(fx.clientOpts, kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
-		conn, err := dial(ctx, network, host)
-		return struct{ net.Conn }{conn}, err
-	}))
-}
-
 func TestACLsNeedsAnOperatorToCloseTheTopicsIfTheCallerIsUnknown(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.hidePrincipal()

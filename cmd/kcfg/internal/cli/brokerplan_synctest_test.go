@@ -305,16 +305,6 @@ func TestRetentionResetStopsOnlyAChangeThatShortensTheRetention(t *testing.T) {
 	}
 }
 
-// dryRunChange returns the change of key in the JSON of "kcfg alter --dry-run".
-func (fx *fixture) dryRunChange(args, key string) map[string]any {
-	fx.Helper()
-	var p struct{ Changes []map[string]any }
-	require.NoError(fx, json.Unmarshal([]byte(fx.mustRun(splitArgs("alter --dry-run -o json "+args)...)), &p))
-	i := slices.IndexFunc(p.Changes, func(c map[string]any) bool { return c["key"] == key })
-	require.NotEqual(fx, -1, i, args)
-	return p.Changes[i]
-}
-
 func TestDryRunOfBrokerDefaultsFailsOnRedpanda(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		for _, change := range []string{"--set log.retention.ms=30d", "--delete log.retention.ms -o json"} {
@@ -868,21 +858,6 @@ func TestTheCheckForLeadersDoesNotWaitForASilentBroker(t *testing.T) {
 }
 
 type describedConfig = kmsg.DescribeConfigsResponseResourceConfig
-
-// showConfigs makes the broker describe every resource with the given configs for a while.
-func (fx *fixture) showConfigs(d time.Duration, configs ...describedConfig) {
-	end := time.Now().Add(d)
-	intercept(fx, kmsg.DescribeConfigs, func(req *kmsg.DescribeConfigsRequest) kmsg.Response {
-		if time.Now().After(end) {
-			return nil
-		}
-		resp := &kmsg.DescribeConfigsResponse{Version: req.Version}
-		for _, r := range req.Resources {
-			resp.Resources = append(resp.Resources, kmsg.DescribeConfigsResponseResource{ResourceType: r.ResourceType, ResourceName: r.ResourceName, Configs: configs})
-		}
-		return resp
-	})
-}
 
 func topicValue(key, value string) describedConfig {
 	return describedConfig{Name: key, Value: &value, Source: kmsg.ConfigSourceDynamicTopicConfig}

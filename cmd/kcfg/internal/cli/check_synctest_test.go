@@ -365,14 +365,6 @@ func withJob(t *testing.T, modify func(*pushconfig.Report), fn func(*fixture)) {
 	})
 }
 
-// assertPrints checks the exit status of a command, and that its output matches a pattern.
-func (fx *fixture) assertPrints(code int, line, pattern string) {
-	fx.Helper()
-	r := fx.runLine(line)
-	assert.Equal(fx, code, r.code, "%s\n%s%s", line, r.out, r.err)
-	assert.Regexp(fx, pattern, r.out+r.err, line)
-}
-
 func TestAJobIsCheckedFixedAndProtectedBetweenItsRuns(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRunLine("setup --interval 1m")

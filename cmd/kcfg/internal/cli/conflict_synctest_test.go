@@ -3,7 +3,6 @@
 package cli
 
 import (
-	"cmp"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -16,7 +15,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kfake"
 
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
 	"github.com/kcfg-go/kcfg/internal/testenv"
 )
 
@@ -242,16 +240,6 @@ func (e modelEntry) file() string {
 	return strings.Replace(emptyFileOfAlice, "[]", "[{user: alice, key: fetch.min.bytes, "+strings.Join(fields, ", ")+"}]", 1)
 }
 
-func (fx *fixture) storedEntry() (e modelEntry) {
-	for _, o := range fx.storedOverrides().All {
-		e.value = *cmp.Or(o.Standing, new(""))
-		if o.Trial.Running(time.Now()) {
-			e.trial, e.percent = *o.Trial.Value, o.Trial.Percent
-		}
-	}
-	return e
-}
-
 // mergeModel is the table of "Changes by hand" in docs/scripts.md. It knows nothing of records or the history.
 type mergeModel struct {
 	stored, lastGiven modelEntry
@@ -293,55 +281,5 @@ func TestApplyFollowsTheManualsTableInEveryHistory(t *testing.T) {
 	t.Log(rows)
 	if testenv.Seeds(*mergeSeeds) >= 12 {
 		assert.Len(t, rows, 5, "every row occurs")
-	}
-}
-
-// checkMergeHistory runs random merges and changes by hand, and counts the rows of the table that it meets.
-func (fx *fixture) checkMergeHistory(random *rand.Rand, rows map[string]int) {
-	force := " -y --force " + strings.Join(plan.Guards(), ",")
-	value := func() string { return fmt.Sprint(2 + random.IntN(4)) }
-	m := new(mergeModel)
-	var file, beforeHand modelEntry
-	fx.mustRunLine("setup --interval 1m")
-	for range 40 {
-		time.Sleep(time.Second)
-		if random.IntN(2) == 0 {
-			set := "alter --user alice --set fetch.min.bytes=" + value()
-			steps := []string{set, set, set + " --percent 30", set + " --percent 60 --for 1h", "alter --user alice --delete fetch.min.bytes",
-				"confirm --user alice", "undo LAST", "undo LAST", "undo LAST", "2h", "500h"}
-			step, before := steps[random.IntN(len(steps))], m.stored
-			if wait, err := time.ParseDuration(step); err == nil {
-				time.Sleep(wait)
-			} else {
-				fx.runLine(step + force) // a refused change is as good as none
-			}
-			if m.stored = fx.storedEntry(); m.stored != before {
-				beforeHand = before
-			}
-			if m.stored.trial != before.trial {
-				m.isFilesTrial = m.stored.trial == m.lastGiven.trial && m.stored.percent == m.lastGiven.percent
-			}
-			fx.Logf("%s: %v", step, m.stored)
-			continue
-		}
-		edits := []modelEntry{
-			file, {}, {value: value()}, {value: value()}, {value: m.stored.value}, {value: m.stored.trial}, {value: beforeHand.value},
-			{file.value, value(), 50}, {m.stored.value, cmp.Or(m.stored.trial, value()), 10 + 40*random.IntN(3)},
-		}
-		file = edits[random.IntN(len(edits))]
-		row, want := m.merge(file)
-		r := fx.runLine("apply --prune " + fx.writeTempFile(file.file()) + force)
-		fx.Logf("apply %v: %s", file, row)
-		rows[row]++
-		wantCode := exitOK
-		switch row {
-		case "conflicts":
-			wantCode = exitFailed
-		case "agrees", "edits", "confirms":
-			m.lastGiven = file
-		}
-		require.Equal(fx, wantCode, r.code, r.out+r.err)
-		require.Equal(fx, want, fx.storedEntry(), r.out)
-		m.stored, m.isFilesTrial = want, m.isFilesTrial || row == "edits"
 	}
 }

@@ -6,12 +6,10 @@ import (
 	"encoding/base64"
 	"errors"
 	"io"
-	"net"
 	"os"
 	"path/filepath"
 	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -20,8 +18,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kfake"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -162,20 +158,6 @@ func TestAnErrorAboutAPasswordFileOmitsItsArgument(t *testing.T) {
 			assert.Contains(fx, fx.run(append(args, secretPart)...).err, errors.Unwrap(cause).Error())
 		}
 	})
-}
-
-// openTransaction writes records of half a Fetch each to the overrides topic, and leaves their transaction open.
-func (fx *fixture) openTransaction(id string, records int) (abort func()) {
-	cl, err := kgo.NewClient(append(fx.clientOpts, kgo.TransactionalID(id),
-		kgo.TransactionTimeout(10*time.Minute), kgo.ProducerBatchCompression(kgo.NoCompression()))...)
-	require.NoError(fx, err)
-	fx.Cleanup(cl.Close)
-	require.NoError(fx, cl.BeginTransaction())
-	for range records {
-		r := &kgo.Record{Topic: "_kcfg_dynamic_configs", Key: []byte("x"), Value: make([]byte, 1<<19)}
-		require.NoError(fx, cl.ProduceSync(fx.Context(), r).FirstErr())
-	}
-	return func() { require.NoError(fx, cl.EndTransaction(fx.Context(), kgo.TryAbort)) }
 }
 
 func TestAHiddenChangeFailsAndBlocksEveryWrite(t *testing.T) {
@@ -359,30 +341,6 @@ func TestAlterRetriesThroughABrokerFailover(t *testing.T) {
 
 const seeRecovery = `; see "Replicas are missing" in docs/recovery.md\n$`
 
-// failRequests answers one kind of request with an error code for as long as down is set.
-func (fx *fixture) failRequests(key kmsg.Key, code *kerr.Error, down *atomic.Bool) {
-	intercept(fx, key, func(req kmsg.Request) kmsg.Response {
-		if !down.Load() {
-			return nil
-		}
-		switch r := req.(type) {
-		case *kmsg.ProduceRequest:
-			return &kmsg.ProduceResponse{Version: r.Version, Topics: []kmsg.ProduceResponseTopic{{
-				Topic: r.Topics[0].Topic, TopicID: r.Topics[0].TopicID, Partitions: []kmsg.ProduceResponseTopicPartition{{ErrorCode: code.Code}},
-			}}}
-		case *kmsg.ListOffsetsRequest:
-			return &kmsg.ListOffsetsResponse{Version: r.Version, Topics: []kmsg.ListOffsetsResponseTopic{{
-				Topic: r.Topics[0].Topic, Partitions: []kmsg.ListOffsetsResponseTopicPartition{{Partition: r.Topics[0].Partitions[0].Partition, ErrorCode: code.Code}},
-			}}}
-		case *kmsg.FindCoordinatorRequest:
-			return &kmsg.FindCoordinatorResponse{Version: r.Version, Coordinators: []kmsg.FindCoordinatorResponseCoordinator{{Key: r.CoordinatorKeys[0], ErrorCode: code.Code}}}
-		case *kmsg.InitProducerIDRequest:
-			return &kmsg.InitProducerIDResponse{Version: r.Version, ErrorCode: code.Code}
-		}
-		return &kmsg.EndTxnResponse{Version: req.GetVersion(), ErrorCode: code.Code}
-	})
-}
-
 func TestWritesPointToTheRecoveryPageWhileReplicasAreMissing(t *testing.T) {
 	for _, tt := range []struct {
 		key  kmsg.Key
@@ -470,38 +428,6 @@ func TestARefusedQuotaFailsAChangeThatMayBeStored(t *testing.T) {
 	})
 }
 
-// describeReplicas makes Metadata responses list three replicas for the first partition of the given topics,
-// followed by the added partitions.
-func (fx *fixture) describeReplicas(leader int32, inSync map[string][]int32, added ...kmsg.MetadataResponseTopicPartition) {
-	host, portText, err := net.SplitHostPort(fx.kfake.ListenAddrs()[0])
-	require.NoError(fx, err)
-	port, err := strconv.ParseInt(portText, 10, 32)
-	require.NoError(fx, err)
-	topics := map[string]*kfake.TopicInfo{}
-	for _, name := range []string{"_kcfg_dynamic_configs", "_kcfg_clients"} {
-		topics[name] = fx.kfake.TopicInfo(name)
-	}
-	intercept(fx, kmsg.Metadata, func(r *kmsg.MetadataRequest) kmsg.Response {
-		if len(r.Topics) < 2 { // kgo's own requests
-			return nil
-		}
-		resp := &kmsg.MetadataResponse{Version: r.Version, ClusterID: new("kfake"), Brokers: []kmsg.MetadataResponseBroker{{Host: host, Port: int32(port)}}}
-		for _, asked := range r.Topics {
-			topic := kmsg.MetadataResponseTopic{Topic: asked.Topic, Partitions: []kmsg.MetadataResponseTopicPartition{{Leader: leader}}}
-			if info := topics[*asked.Topic]; info != nil {
-				topic.TopicID = info.TopicID
-			}
-			if isr, ok := inSync[*asked.Topic]; ok {
-				topic.Partitions[0].Replicas = []int32{0, 1, 2}
-				topic.Partitions[0].ISR = isr
-				topic.Partitions = append(topic.Partitions, added...)
-			}
-			resp.Topics = append(resp.Topics, topic)
-		}
-		return resp
-	})
-}
-
 func TestErrorsNameTheTopicThatLacksReplicas(t *testing.T) {
 	for _, tt := range []struct {
 		command string
@@ -535,14 +461,5 @@ func TestADeniedWriteDoesNotBlameReplicas(t *testing.T) {
 		r := fx.runLine("suspend --yes")
 		assert.Equal(t, exitNotAuthorized, r.code, r.err)
 		assert.NotContains(t, r.err, "replicas")
-	})
-}
-
-// denyDescribeConfigs makes the broker refuse to describe the configs of topics.
-func (fx *fixture) denyDescribeConfigs() {
-	intercept(fx, kmsg.DescribeConfigs, func(r *kmsg.DescribeConfigsRequest) kmsg.Response {
-		return &kmsg.DescribeConfigsResponse{Version: r.Version, Resources: []kmsg.DescribeConfigsResponseResource{{
-			ResourceType: r.Resources[0].ResourceType, ResourceName: r.Resources[0].ResourceName, ErrorCode: kerr.TopicAuthorizationFailed.Code,
-		}}}
 	})
 }

@@ -27,37 +27,6 @@ const (
 	zonedEntry   = "trial: {value: 9, percent: 50, until: 2000-01-02T12:00:00.5+01:00}"
 )
 
-// storedSetting returns alice's override, as in "5 9@50" for a permanent value and a trial.
-func (fx *fixture) storedSetting() string {
-	var parts []string
-	for _, o := range fx.storedOverrides().All {
-		if o.Standing != nil {
-			parts = append(parts, *o.Standing)
-		}
-		if o.Trial != nil {
-			parts = append(parts, fmt.Sprint(*o.Trial.Value, "@", o.Trial.Percent))
-		}
-	}
-	return strings.Join(parts, " ")
-}
-
-func (fx *fixture) runSteps(merge func(string) string, steps ...string) {
-	fx.Helper()
-	for _, step := range steps {
-		switch {
-		case step == undoStep:
-			var listed struct{ History []struct{ ID int64 } }
-			require.NoError(fx, json.Unmarshal([]byte(fx.mustRunLine("history -o json")), &listed))
-			fx.changeID("oncall", fmt.Sprint("undo -y --reason incident ", listed.History[0].ID))
-		case strings.HasPrefix(step, "alter"), strings.HasPrefix(step, "confirm"), strings.HasPrefix(step, "undo"):
-			fx.changeID("oncall", step+" --reason incident")
-		default:
-			fx.mustRunLine(merge(step))
-		}
-		time.Sleep(4 * time.Minute) // the client survives
-	}
-}
-
 func TestApplyNeverReversesAChangeByHand(t *testing.T) {
 	testenv.Parallel(t)
 	for name, tt := range map[string]struct {

@@ -19,19 +19,6 @@ type mergedPod struct {
 	report atomic.Pointer[pushconfig.Report]
 }
 
-func (fx *fixture) startMergedPod(instance string) *mergedPod {
-	p := &mergedPod{fx: fx}
-	p.report.Store(new(producerReport(instance, func(r *pushconfig.Report) { r.Host = instance })))
-	p.update(func(*pushconfig.Report) {})
-	fx.repeat(func() {
-		if r := p.report.Load(); r != nil {
-			fx.produceReports(*r)
-		}
-	})
-	time.Sleep(time.Second)
-	return p
-}
-
 func (p *mergedPod) update(modify func(*pushconfig.Report)) {
 	r := *p.report.Load()
 	modify(&r)
@@ -46,11 +33,6 @@ func (p *mergedPod) kill() { p.report.Store(nil) }
 func (p *mergedPod) close() {
 	p.update(func(r *pushconfig.Report) { r.Closed = true })
 	p.kill()
-}
-
-// mergeOf returns the command that applies a file of alice with some entries.
-func (fx *fixture) mergeOf(entries ...string) string {
-	return "apply -y --prune " + fx.writeTempFile(strings.Replace(emptyFileOfAlice, "[]", "["+strings.Join(entries, ", ")+"]", 1))
 }
 
 const (

@@ -3,23 +3,17 @@
 package cli
 
 import (
-	"encoding/json"
 	"fmt"
-	"slices"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kcfg-go/kcfg/client"
-	"github.com/kcfg-go/kcfg/internal/timex"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -33,46 +27,6 @@ func withDays(t *testing.T, fn func(*fixture)) {
 		fx.mustRun("setup")
 		fn(fx)
 	}, kfake.BrokerConfigs(map[string]string{"log.cleaner.backoff.ms": "31536000000"}))
-}
-
-// runJobClient sends one record with a real client of the job. It has acks=1 in its code, unless isSafe is set.
-func (fx *fixture) runJobClient(isSafe bool) {
-	fx.Helper()
-	opts := []kgo.Opt{kgo.ClientID("job")}
-	if !isSafe {
-		opts = append(opts, kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.LeaderAck()))
-	}
-	cl, err := client.New(slices.Concat(fx.clientOpts, opts), client.Principal("alice"))
-	require.NoError(fx, err)
-	defer cl.Close()
-	require.NoError(fx, cl.ProduceSync(fx.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
-	time.Sleep(time.Second)
-}
-
-// runNightlyJob runs the job as a new process, and waits until noon. A healthy consumer then reports.
-func (fx *fixture) runNightlyJob(isSafe bool) {
-	fx.Helper()
-	timex.RestartProcess()
-	fx.runJobClient(isSafe)
-	fx.waitBesideService(12 * time.Hour)
-}
-
-func (fx *fixture) waitBesideService(d time.Duration) {
-	time.Sleep(d)
-	fx.produceReports(newReport("service", func(r *pushconfig.Report) { r.User = "bob" }))
-}
-
-// onFetchOfPast writes the reports of some runs of the job, and calls f for each later Fetch of the first ones. A follower
-// may fetch the last ones again. If f returns true, the broker denies that request.
-func (fx *fixture) onFetchOfPast(f func() bool) {
-	fx.produceToFirstPartition(50, func(i int) pushconfig.Report { return jobReport(fmt.Sprint("run-", i), nil) })
-	fx.kfake.Fault(kfake.Fault{
-		Keys: []kmsg.Key{kmsg.Fetch}, Topic: "_kcfg_clients", Err: kerr.TopicAuthorizationFailed, Count: -1,
-		When: func(r kmsg.Request) bool {
-			p := r.(*kmsg.FetchRequest).Topics[0].Partitions[0]
-			return p.Partition == 0 && p.FetchOffset < 10 && f()
-		},
-	})
 }
 
 func TestANightlyJobGoesFromCheckThroughCIToItsRetirementWithoutForce(t *testing.T) {
@@ -207,20 +161,6 @@ func TestOnlyCommandsThatCanConcernAJobReadThePast(t *testing.T) {
 	})
 }
 
-// loseOverrideOfJob runs the job with a stored acks=all, and deletes the overrides topic half a day later. It returns the paths
-// of exports without and with that override.
-func (fx *fixture) loseOverrideOfJob(isSafe bool) (stale, current string) {
-	export := func() string {
-		return fx.writeTempFile(fx.mustRunLine("describe --entity-type overrides --output yaml"))
-	}
-	stale = export()
-	fx.mustRunLine("alter --user alice --client-id job --set acks=all --yes" + forceTarget)
-	current = export()
-	fx.runNightlyJob(isSafe)
-	fx.dropTopic("_kcfg_dynamic_configs")
-	return stale, current
-}
-
 func TestTheLostOverrideOfAJobStopsSetupAndRestore(t *testing.T) {
 	const finding = `the next run of job would lack the override "?acks=all(?s:.*)--force lost-overrides`
 	withDays(t, func(fx *fixture) {
@@ -318,22 +258,6 @@ func TestAnUnreadablePastLeavesCheckWithoutAVerdictAndWarnsElsewhere(t *testing.
 		isDenied.Store(false)
 		fx.assertPrints(exitViolation, "check", "job")
 	})
-}
-
-// produceToFirstPartition writes n reports, each padded to over 10 KB.
-func (fx *fixture) produceToFirstPartition(n int, report func(i int) pushconfig.Report) {
-	cl, err := kgo.NewClient(append(slices.Clone(fx.clientOpts), kgo.RecordPartitioner(kgo.ManualPartitioner()),
-		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(100_000))...)
-	require.NoError(fx, err)
-	defer cl.Close()
-	records := make([]*kgo.Record, n)
-	for i := range records {
-		r := report(i)
-		value, err := json.Marshal(r)
-		require.NoError(fx, err)
-		records[i] = &kgo.Record{Topic: "_kcfg_clients", Key: []byte(r.Instance), Value: append(value, strings.Repeat(" ", 10_000)...)}
-	}
-	require.NoError(fx, cl.ProduceSync(fx.Context(), records...).FirstErr())
 }
 
 func TestCheckFindsAJobBehindReportsThatNobodyHasCompacted(t *testing.T) {

@@ -217,22 +217,6 @@ func TestAGuardRefusesToSpreadAFailingValue(t *testing.T) {
 
 const guardBlocked = "a guard blocked the change"
 
-// reportWith writes the report of a client of alice that has the given configs and accepts every key.
-func (fx *fixture) reportWith(text string, overrides ...pushconfig.Override) {
-	fx.produceReports(newReport("one", func(r *pushconfig.Report) {
-		r.Kind = pushconfig.Producer | pushconfig.Consumer
-		r.Accepts = dynconfig.AllKeys()
-		r.Limits.MinAcks = "1"
-		r.Configs = configs(strings.Fields(text)...)
-		r.Overrides = overrides
-	}))
-}
-
-func (fx *fixture) mustRunLine(args string) string {
-	fx.Helper()
-	return fx.mustRun(strings.Fields(args)...)
-}
-
 func TestAGuardRefusesAPruneThatUnmasksAnError(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")

@@ -9,35 +9,11 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
-
-// setTopicConfigs sets key=value pairs as another tool does, without kcfg's guards.
-func (fx *fixture) setTopicConfigs(topic string, settings ...string) {
-	fx.Helper()
-	cl, err := kgo.NewClient(fx.clientOpts...)
-	require.NoError(fx, err)
-	defer cl.Close()
-	var ops []kadm.AlterConfig
-	for _, setting := range settings {
-		key, value, _ := strings.Cut(setting, "=")
-		ops = append(ops, kadm.AlterConfig{Name: key, Value: &value})
-	}
-	results, err := kadm.NewClient(cl).AlterTopicConfigs(fx.Context(), ops, topic)
-	require.NoError(fx, err)
-	require.NoError(fx, results[0].Err)
-}
-
-func (fx *fixture) ignoreRequests(key kmsg.Key) {
-	fx.kfake.ControlKey(key.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
-		fx.kfake.KeepControl()
-		return nil, nil, true
-	})
-}
 
 const blocksDeletion = "Blocked unless you add --force deletes-records"
 

@@ -10,7 +10,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -27,10 +26,6 @@ const (
 	emptyBackup      = "version: 1\ncluster: kfake\noverrides: []\n"
 	emptyFileOfAlice = "version: 1\ncluster: kfake\nusers: [alice]\noverrides: []\n"
 )
-
-func (fx *fixture) backup() string {
-	return fx.runLine("describe --entity-type overrides -o yaml").out
-}
 
 func TestRestoreKeepsOverridesEffectiveEvenIfItFails(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
@@ -210,23 +205,6 @@ func TestAHeaderThatClientsWouldSkipIsRefused(t *testing.T) {
 		fx.mustRun("suspend", "-y")
 		fx.assertRefused("resume -y --reason "+long, exitFailed, "larger than")
 	})
-}
-
-// recreateOverridesTopic deletes the overrides topic, creates it again, and copies the first records back, as a tool
-// that migrates topics does.
-func (fx *fixture) recreateOverridesTopic(partitions int32, records int) {
-	const topic = "_kcfg_dynamic_configs"
-	cl, err := kgo.NewClient(append(fx.clientOpts, kgo.ConsumeTopics(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
-	require.NoError(fx, err)
-	defer cl.Close()
-	original := cl.PollFetches(fx.Context()).Records()
-	cl.PurgeTopicsFromClient(topic)
-	fx.dropTopic(topic)
-	_, err = kadm.NewClient(cl).CreateTopic(fx.Context(), partitions, 1, nil, topic)
-	require.NoError(fx, err)
-	for _, r := range original[:records] {
-		require.NoError(fx, cl.ProduceSync(fx.Context(), &kgo.Record{Topic: topic, Key: r.Key, Value: r.Value}).FirstErr())
-	}
 }
 
 func TestErrorsForACopiedTopicLeadToSetupWhichKeepsTheOverrides(t *testing.T) {

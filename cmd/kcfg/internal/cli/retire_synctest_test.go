@@ -80,14 +80,6 @@ func TestDeletingTheEntryIsEnoughAfterAnUndoneRemoval(t *testing.T) {
 	})
 }
 
-// pruneInfile applies the file of withRedundantOverrides without the entry of infile, whose override must then be gone.
-func (fx *fixture) pruneInfile() {
-	fx.Helper()
-	entries := "[{user: alice, clientId: hotfix, key: fetch.min.bytes, value: 5}]"
-	fx.mustRunLine("apply --prune " + fx.writeTempFile(strings.Replace(emptyFileOfAlice, "[]", entries, 1)) + unguarded)
-	assert.NotContains(fx, fx.exportedYAML(), "infile")
-}
-
 func TestCheckKeepsAcksAllForEightDaysAfterARunThatNeedsIt(t *testing.T) {
 	const offer = "--client-id job --delete acks"
 	for name, tt := range map[string]struct {

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
-	"encoding/json"
 	"fmt"
 	"io"
 	"maps"
@@ -38,7 +37,6 @@ import (
 	"github.com/kcfg-go/kcfg/internal/fakebroker/memnet"
 	"github.com/kcfg-go/kcfg/internal/kgox"
 	"github.com/kcfg-go/kcfg/internal/testenv"
-	"github.com/kcfg-go/kcfg/internal/timex"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -130,37 +128,6 @@ func TestACommandStaysWithTheClusterOfItsBootstrapServer(t *testing.T) {
 			}, kfake.ClusterID("prod"))
 		})
 	}
-}
-
-// withRoundTrip returns a fixture in which each request is delayed.
-func (fx *fixture) withRoundTrip(delay time.Duration) *fixture {
-	cl, err := kgo.NewClient(fx.clientOpts...)
-	require.NoError(fx, err)
-	defer cl.Close()
-	dial := cl.OptValue(kgo.Dialer).(dialFunc)
-	return fx.withOpts(kgo.Dialer(func(ctx context.Context, network, addr string) (net.Conn, error) {
-		conn, err := dial(ctx, network, addr)
-		return delayedConn{conn, delay}, err
-	}))
-}
-
-// repeatReport writes a report now and after each pause, until the test ends. Partition 0 is read first, so its
-// reports are the oldest at the end of a read.
-func (fx *fixture) repeatReport(r pushconfig.Report, partition int32, pause time.Duration) {
-	value, err := json.Marshal(r)
-	require.NoError(fx, err)
-	cl, err := kgo.NewClient(fx.withOpts(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression())).clientOpts...)
-	require.NoError(fx, err)
-	var wg sync.WaitGroup
-	fx.Cleanup(wg.Wait)
-	wg.Go(func() {
-		defer cl.Close()
-		for ok := true; ok; ok = timex.Sleep(fx.Context(), pause) {
-			cl.ProduceSync(fx.Context(), &kgo.Record{
-				Topic: "_kcfg_clients", Partition: partition, Key: []byte(r.Instance), Value: value, Timestamp: time.Now().Add(fx.clockOffset),
-			})
-		}
-	})
 }
 
 func withTwoSecondInterval(r *pushconfig.Report) { r.IntervalMillis = 2000 }
@@ -952,35 +919,6 @@ func dialMute(context.Context, string, string) (net.Conn, error) {
 	local, remote := net.Pipe()
 	go func() { _, _ = io.Copy(io.Discard, remote) }()
 	return local, nil
-}
-
-func (fx *fixture) withOpts(opts ...kgo.Opt) *fixture {
-	other := *fx
-	other.clientOpts = slices.Concat(fx.clientOpts, opts)
-	return &other
-}
-
-// muteAfter returns a fixture in which only the first connections reach the broker.
-func (fx *fixture) muteAfter(connections int32) *fixture {
-	cl, _ := kgo.NewClient(fx.clientOpts...)
-	defer cl.Close()
-	dial := cl.OptValue(kgo.Dialer).(dialFunc)
-	var dials atomic.Int32
-	return fx.withOpts(kgo.Dialer(func(ctx context.Context, network, addr string) (net.Conn, error) {
-		if dials.Add(1) > connections {
-			return dialMute(ctx, network, addr)
-		}
-		return dial(ctx, network, addr)
-	}))
-}
-
-func (fx *fixture) assertTimesOut(line string) (message string) {
-	fx.Helper()
-	r := fx.runLine(line + " --timeout 2s")
-	assert.Equal(fx, exitTimedOut, r.code, "%s: %s", line, r.err)
-	assert.Contains(fx, r.err, "--timeout", line)
-	assert.NotContains(fx, r.err, kgo.ErrClientClosed.Error(), line)
-	return r.err
 }
 
 func TestTimeoutEndsACommandWhoseBrokerIsMute(t *testing.T) {

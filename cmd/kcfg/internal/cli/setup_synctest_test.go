@@ -22,7 +22,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/kversion"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/kcfg-go/kcfg/admin"
@@ -112,29 +111,6 @@ func TestACLCommandsAreQuotedForTheShell(t *testing.T) {
 	assert.Contains(t, string(got), "\nUser:it's \"$HOME\" \\ *\n")
 }
 
-// disableTopicConfig makes the broker reject a topic config, or silently ignore it if refuse is false.
-func (fx *fixture) disableTopicConfig(key string, refuse bool) {
-	intercept(fx, kmsg.CreateTopics, func(r *kmsg.CreateTopicsRequest) kmsg.Response {
-		t := &r.Topics[0]
-		requestedConfigs := len(t.Configs)
-		t.Configs = slices.DeleteFunc(t.Configs, func(c kmsg.CreateTopicsRequestTopicConfig) bool { return c.Name == key })
-		if !refuse || len(t.Configs) == requestedConfigs {
-			return nil
-		}
-		return &kmsg.CreateTopicsResponse{Version: r.Version, Topics: []kmsg.CreateTopicsResponseTopic{{Topic: t.Topic, ErrorCode: kerr.PolicyViolation.Code}}}
-	})
-	intercept(fx, kmsg.IncrementalAlterConfigs, func(r *kmsg.IncrementalAlterConfigsRequest) kmsg.Response {
-		if r.Resources[0].Configs[0].Name != key {
-			return nil
-		}
-		result := kmsg.IncrementalAlterConfigsResponseResource{ResourceType: r.Resources[0].ResourceType, ResourceName: r.Resources[0].ResourceName}
-		if refuse {
-			result.ErrorCode = kerr.InvalidConfig.Code
-		}
-		return &kmsg.IncrementalAlterConfigsResponse{Version: r.Version, Resources: []kmsg.IncrementalAlterConfigsResponseResource{result}}
-	})
-}
-
 func TestSetupSkipsUnsupportedTopicConfigsUnlessRequired(t *testing.T) {
 	for key, needed := range map[string]bool{
 		"cleanup.policy": true, "message.timestamp.type": true, "compression.type": false, "max.message.bytes": false, "retention.ms": false,
@@ -174,15 +150,6 @@ func TestReportsOnlySetupFailsIfTheOverridesTopicExists(t *testing.T) {
 		fx.mustRun("setup")
 		fx.assertExit("setup --reports-only", exitFailed, "clients can still be changed")
 	})
-}
-
-// rejectTopic makes the broker answer with err for a topic. Unlike Kafka, kfake accepts any name.
-func (fx *fixture) rejectTopic(name string, err *kerr.Error) {
-	fx.kfake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata, kmsg.CreateTopics}, Topic: name, Err: err, Count: -1})
-}
-
-func (fx *fixture) emptyBackupFor(prefix string) (path string) {
-	return fx.writeTempFile(fmt.Sprintf("%stopicsPrefix: %q\n", emptyBackup, prefix))
 }
 
 func TestCommandsWorkWithAnIllegalPrefixThatTheBrokerAccepts(t *testing.T) {
@@ -387,19 +354,6 @@ func TestAClosedClientDoesNotBlockTheSetupOfALostTopic(t *testing.T) {
 	})
 }
 
-// disableRequest makes the broker stop offering a request.
-func (fx *fixture) disableRequest(missing kmsg.Key) {
-	intercept(fx, kmsg.ApiVersions, func(r *kmsg.ApiVersionsRequest) kmsg.Response {
-		resp := &kmsg.ApiVersionsResponse{Version: r.Version}
-		kversion.V3_5_0().EachMaxKeyVersion(func(key, version int16) {
-			if key != missing.Int16() {
-				resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: key, MaxVersion: version})
-			}
-		})
-		return resp
-	})
-}
-
 func TestSetupAndRestoreOfferReportsOnlyWithoutTransactions(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")
@@ -444,29 +398,6 @@ func TestSetupAddsTheOverridesTopicOnADistantCluster(t *testing.T) {
 // keepHeaders stops kfake from removing earlier headers, which it does despite min.compaction.lag.ms.
 func keepHeaders() kfake.Opt {
 	return kfake.BrokerConfigs(map[string]string{"log.cleaner.backoff.ms": "999999999"})
-}
-
-// hiddenUntil returns until when the guard hidden-clients says that clients can be missing.
-func (fx *fixture) hiddenUntil(r runResult) time.Time {
-	match := regexp.MustCompile(`could miss running clients for (\w+)`).FindStringSubmatch(r.err)
-	require.NotNil(fx, match, r.err)
-	d, err := time.ParseDuration(match[1])
-	require.NoError(fx, err)
-	return time.Now().Add(d)
-}
-
-// refuseCompactedReports makes the broker refuse the policy of the reports topic, as with tiered storage.
-func (fx *fixture) refuseCompactedReports() {
-	require.NoError(fx, fx.kfake.CreateTopic("_kcfg_clients", 12, nil))
-	intercept(fx, kmsg.IncrementalAlterConfigs, func(r *kmsg.IncrementalAlterConfigsRequest) kmsg.Response {
-		resource := r.Resources[0]
-		if value := resource.Configs[0].Value; value == nil || *value != "compact,delete" {
-			return nil
-		}
-		return &kmsg.IncrementalAlterConfigsResponse{Version: r.Version, Resources: []kmsg.IncrementalAlterConfigsResponseResource{
-			{ResourceType: resource.ResourceType, ResourceName: resource.ResourceName, ErrorCode: kerr.InvalidConfig.Code},
-		}}
-	})
 }
 
 func TestSetupSaysThatJobsAreForgottenWithoutCompaction(t *testing.T) {
@@ -644,21 +575,6 @@ func TestSetupSaysWhenClientsLearnANewInterval(t *testing.T) {
 		assert.Contains(fx, fx.mustRunLine("setup --interval 10s"), "poll for overrides every 10s.")
 		assert.Contains(fx, fx.mustRunLine("setup --interval 5m"), "within 10s.")
 	}, keepHeaders())
-}
-
-// loseHourlyOverrides deletes the overrides topic when the report of a client with acks=all has the given age. It returns
-// an export that lacks that override.
-func (fx *fixture) loseHourlyOverrides(age time.Duration) (export string) {
-	fx.mustRunLine("setup --interval 1h")
-	fx.mustRunLine("alter --user bob --set acks=all --force unknown-target --yes")
-	export = fx.writeTempFile(fx.mustRunLine("describe --entity-type overrides -o yaml"))
-	hourly := producerReport("hourly", withAcksAll(""))
-	hourly.IntervalMillis = time.Hour.Milliseconds()
-	fx.produceReports(hourly)
-	time.Sleep(age)
-	fx.dropTopic("_kcfg_dynamic_configs")
-	fx.produceReports(producerReport("restarted", nil))
-	return export
 }
 
 func TestSetupFindsALiveClientThatKeepsALongInterval(t *testing.T) {

@@ -10,7 +10,6 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -34,7 +33,6 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/internal/testenv"
-	"github.com/kcfg-go/kcfg/internal/timex"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -247,29 +245,6 @@ var billingMember = []kgo.Opt{kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("o
 // embeddingHook turns overrides off, as a failed self-test does.
 type embeddingHook struct{ *client.Plugin }
 
-func (fx *fixture) newPlugin(opts ...client.Option) *client.Plugin {
-	p, err := client.NewPlugin(nil, append(opts, client.Principal("alice"))...)
-	require.NoError(fx, err)
-	return p
-}
-
-// startWithHook starts a client, and gives it the time to join and report.
-func (fx *fixture) startWithHook(hook kgo.Hook, opts ...kgo.Opt) *client.Client {
-	cl, err := kgo.NewClient(slices.Concat(fx.clientOpts, opts, []kgo.Opt{kgo.WithHooks(hook)})...)
-	require.NoError(fx, err)
-	fx.Cleanup(cl.Close)
-	require.NoError(fx, cl.Ping(fx.Context()))
-	time.Sleep(20 * time.Second)
-	return client.From(cl)
-}
-
-func (fx *fixture) assertStatusSays(code int, pattern string) {
-	fx.Helper()
-	r := fx.run("status")
-	assert.Equal(fx, code, r.code, r.out)
-	assert.Regexp(fx, pattern, r.out)
-}
-
 func TestAClientThatCannotApplyOverridesIsPendingWithItsConfiguredValue(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRunLine("setup --interval 1h")
@@ -301,19 +276,6 @@ func TestAClientThatCannotApplyOverridesKeepsItsLimits(t *testing.T) {
 		fx.assertStatusSays(exitOK, `(?s)custom compressor.*a transactional client`)
 		fx.assertRefused(alterAlice+"--set fetch.max.wait.ms=60000", exitFailed, "refused-by-all")
 	})
-}
-
-// rejectJoins answers each JoinGroup with an error, unless it has the session timeout that the result holds.
-func (fx *fixture) rejectJoins(rejection *kerr.Error, allowed int32) *atomic.Int32 {
-	timeout := new(atomic.Int32)
-	timeout.Store(allowed)
-	intercept(fx, kmsg.JoinGroup, func(r *kmsg.JoinGroupRequest) kmsg.Response {
-		if r.SessionTimeoutMillis == timeout.Load() {
-			return nil
-		}
-		return &kmsg.JoinGroupResponse{Version: r.Version, ErrorCode: rejection.Code}
-	})
-	return timeout
 }
 
 func TestStatusNamesThePolicyThatKeepsANewMemberOut(t *testing.T) {
@@ -430,26 +392,6 @@ func TestTheErrorOfANewClusterStartsWithSetup(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		assert.Regexp(fx, `not authorized; run "kcfg setup" if this is a new cluster\..*kcfg restore`, fx.run("status").err)
 	})
-}
-
-// closeFailingProducer calls failAndClose for a new producer of alice.
-func (fx *fixture) closeFailingProducer() {
-	fx.failAndClose(fx.newLeaderAckProducer(kgo.RecordRetries(3), kgo.ConsumeTopics("orders")))
-}
-
-// failAndClose makes the brokers reject a producer's record, and closes the producer.
-func (fx *fixture) failAndClose(cl *client.Client) {
-	id := fx.kfake.TopicInfo("orders").TopicID
-	intercept(fx, kmsg.Produce, func(r *kmsg.ProduceRequest) kmsg.Response {
-		if r.Topics[0].TopicID != id {
-			return nil
-		}
-		partitions := []kmsg.ProduceResponseTopicPartition{{ErrorCode: kerr.NotEnoughReplicas.Code}}
-		return &kmsg.ProduceResponse{Version: r.Version, Topics: []kmsg.ProduceResponseTopic{{TopicID: id, Partitions: partitions}}}
-	})
-	time.Sleep(30 * time.Second) // for the first fetch
-	require.Error(fx, cl.ProduceSync(fx.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
-	cl.Close()
 }
 
 func TestAClosedClientFailsStatusOnlyWhileItsValueIsStored(t *testing.T) {
@@ -921,47 +863,6 @@ type busyProducer struct {
 	rejectNext atomic.Int64 // how many more requests the broker rejects
 }
 
-// startBusyProducer starts a producer and waits until it has reported. The broker rejects a request with err,
-// after the given delay.
-func (fx *fixture) startBusyProducer(err *kerr.Error, delay time.Duration) *busyProducer {
-	p := new(busyProducer)
-	id := fx.kfake.TopicInfo("orders").TopicID
-	intercept(fx, kmsg.Produce, func(r *kmsg.ProduceRequest) kmsg.Response {
-		if r.Acks != -1 || r.Topics[0].TopicID != id || p.rejectNext.Load() == 0 {
-			return nil
-		}
-		p.rejectNext.Add(-1)
-		fx.kfake.SleepControl(func() { time.Sleep(delay) })
-		partitions := []kmsg.ProduceResponseTopicPartition{{ErrorCode: err.Code}}
-		return &kmsg.ProduceResponse{Version: r.Version, Topics: []kmsg.ProduceResponseTopic{{TopicID: id, Partitions: partitions}}}
-	})
-	kopts := []kgo.Opt{
-		kgo.ClientID("orders"), kgo.DefaultProduceTopic("orders"), kgo.RecordPartitioner(kgo.ManualPartitioner()),
-		kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.LeaderAck()),
-	}
-	cl, newErr := client.New(append(kopts, fx.clientOpts...), client.Principal("alice"))
-	require.NoError(fx, newErr)
-	ctx, cancel := context.WithCancel(fx.Context())
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		for timex.Sleep(ctx, time.Second) {
-			cl.TryProduce(ctx, kgo.StringRecord("order"), func(_ *kgo.Record, err error) {
-				if err == nil {
-					p.written.Add(1)
-				}
-			})
-		}
-	})
-	fx.Cleanup(func() {
-		cancel()
-		wg.Wait()
-		cl.Close()
-		time.Sleep(delay) // lets the broker finish a delayed response
-	})
-	time.Sleep(time.Minute)
-	return p
-}
-
 // writes reports whether the broker acknowledges a record within the next 10 seconds.
 func (p *busyProducer) writes() bool {
 	before := p.written.Load()
@@ -1180,18 +1081,6 @@ type answerRun struct {
 	first, last time.Time
 }
 
-func (fx *fixture) newReplicatedTopic(name string, partitions int32, err *kerr.Error) *replicatedTopic {
-	require.NoError(fx, fx.kfake.CreateTopic(name, partitions, nil))
-	topic := &replicatedTopic{name: name, partitions: partitions}
-	id := fx.kfake.TopicInfo(name).TopicID
-	fx.kfake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Topic: name, Err: err, Count: -1, When: func(r kmsg.Request) bool {
-		req := r.(*kmsg.ProduceRequest)
-		hasTopic := slices.ContainsFunc(req.Topics, func(t kmsg.ProduceRequestTopic) bool { return t.TopicID == id })
-		return hasTopic && req.Acks == -1 && topic.answer()
-	}})
-	return topic
-}
-
 func (t *replicatedTopic) answer() (rejects bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -1214,74 +1103,7 @@ func (t *replicatedTopic) latestAnswers() answerRun {
 	return t.answers
 }
 
-// newLeaderAckProducer creates a client with acks=1 for the user alice and the client ID orders.
-func (fx *fixture) newLeaderAckProducer(more ...kgo.Opt) *client.Client {
-	kopts := []kgo.Opt{kgo.ClientID("orders"), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.LeaderAck())}
-	cl, err := client.New(slices.Concat(kopts, more, fx.clientOpts), client.Principal("alice"))
-	require.NoError(fx, err)
-	fx.Cleanup(cl.Close)
-	return cl
-}
-
-// produceEvery sends a record to each partition in turn, until the test ends.
-func (fx *fixture) produceEvery(cl *client.Client, topic *replicatedTopic, pause, deadline time.Duration) {
-	var wg sync.WaitGroup
-	fx.Cleanup(wg.Wait)
-	wg.Go(func() {
-		for n := int32(0); fx.Context().Err() == nil; n++ {
-			ctx, cancel := context.WithTimeout(fx.Context(), deadline)
-			cl.ProduceSync(ctx, &kgo.Record{Topic: topic.name, Partition: n % topic.partitions})
-			cancel()
-			timex.Sleep(fx.Context(), pause)
-		}
-	})
-}
-
 func pickOne[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
-
-// startGeneratedProducer starts a producer, and returns its topics.
-func (fx *fixture) startGeneratedProducer(r *rand.Rand) (topics []*replicatedTopic) {
-	cl := fx.newLeaderAckProducer(pickOne(r, nil, []kgo.Opt{kgo.RecordRetries(0)}, []kgo.Opt{kgo.RecordRetries(2)})...)
-	const noDeadline = 24 * time.Hour
-	deadline := pickOne(r, 5*time.Second, noDeadline)
-	// All topics get the same error. While an expired record waits for metadata after NOT_ENOUGH_REPLICAS, kgo retries
-	// the other two errors without a pause, which would stop virtual time.
-	err := pickOne(r, kerr.NotEnoughReplicas, kerr.NotEnoughReplicasAfterAppend, kerr.RequestTimedOut)
-	for i := range 1 + r.IntN(3) {
-		topic := fx.newReplicatedTopic(fmt.Sprint("generated-", i), pickOne[int32](r, 1, 3, 20), err)
-		fx.produceEvery(cl, topic, pickOne(r, 3*time.Second, 40*time.Second, 5*time.Minute, 11*time.Minute), deadline)
-		topics = append(topics, topic)
-	}
-	return topics
-}
-
-// checkStatusAgainst runs kcfg status if the broker's answers decide its result, and reports whether it had to fail
-// or to succeed.
-func (fx *fixture) checkStatusAgainst(topics []*replicatedTopic) (mustFail, mustSucceed bool) {
-	var runs []answerRun
-	mustSucceed = true
-	for _, topic := range topics {
-		run := topic.latestAnswers()
-		runs = append(runs, run)
-		mustFail = mustFail || run.rejected && time.Since(run.first) > rejectionShowsWithin && time.Since(run.last) < time.Hour
-		mustSucceed = mustSucceed && !run.rejected && !run.first.IsZero() && time.Since(run.first) > recoveryShowsWithin
-	}
-	if !mustFail && !mustSucceed {
-		return false, false
-	}
-	r := fx.run("status")
-	for i, topic := range topics {
-		if !topic.latestAnswers().first.Equal(runs[i].first) { // the answers changed while the command ran
-			return false, false
-		}
-	}
-	want := []int{exitOK}
-	if mustFail {
-		want = []int{exitFailed, exitTimedOut}
-	}
-	require.Contains(fx, want, r.code, "%s%s", r.out, r.err)
-	return mustFail, mustSucceed
-}
 
 func TestStatusSucceedsOnlyWhileBrokersAcceptEachTopic(t *testing.T) {
 	testenv.Parallel(t)

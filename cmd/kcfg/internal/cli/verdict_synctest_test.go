@@ -8,9 +8,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kfake"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/change"
 	"github.com/kcfg-go/kcfg/internal/control"
@@ -96,24 +93,6 @@ func TestARollbackWithoutAClientIsStoredEvenIfThePastCannotBeRead(t *testing.T) 
 		fx.breakOldReports()
 		fx.assertExit("undo LAST -y --watch", exitTimedOut, "the change is stored, but .*past reports cannot be read")
 		assert.Empty(fx, fx.storedValues())
-	})
-}
-
-// breakOldReports lets an hour pass, and then fails every read that reaches back to its start.
-func (fx *fixture) breakOldReports() {
-	const runs = 50
-	ofBob := func(i int) pushconfig.Report {
-		return jobReport(fmt.Sprint("run-", i), func(r *pushconfig.Report) { r.User = "bob" })
-	}
-	fx.produceToFirstPartition(runs, ofBob)
-	time.Sleep(time.Hour)
-	fx.produceToFirstPartition(1, ofBob)
-	fx.kfake.Fault(kfake.Fault{
-		Keys: []kmsg.Key{kmsg.Fetch}, Topic: "_kcfg_clients", Err: kerr.UnknownServerError, Count: -1,
-		When: func(r kmsg.Request) bool {
-			partition := r.(*kmsg.FetchRequest).Topics[0].Partitions[0]
-			return partition.Partition == 0 && partition.FetchOffset < runs-1
-		},
 	})
 }
 

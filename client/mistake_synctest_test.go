@@ -9,6 +9,7 @@ import (
 	"log"
 	"log/slog"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -38,10 +39,34 @@ var (
 
 func certificateConfig() *tls.Config { return &tls.Config{Certificates: make([]tls.Certificate, 1)} }
 
+// lockedBuffer lets a test read a log that a client still writes to. synctest.Wait orders only the earlier writes.
+type lockedBuffer struct {
+	mu  sync.Mutex
+	buf bytes.Buffer
+}
+
+func (b *lockedBuffer) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.buf.Write(p)
+}
+
+func (b *lockedBuffer) String() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.buf.String()
+}
+
+func (b *lockedBuffer) Reset() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.buf.Reset()
+}
+
 // captureSlog collects what slog.Default logs until the test ends.
-func captureSlog(t *testing.T) *bytes.Buffer {
+func captureSlog(t *testing.T) *lockedBuffer {
 	t.Helper()
-	out, before, writer := new(bytes.Buffer), slog.Default(), log.Writer()
+	out, before, writer := new(lockedBuffer), slog.Default(), log.Writer()
 	slog.SetDefault(slog.New(slog.NewTextHandler(out, nil)))
 	t.Cleanup(func() {
 		slog.SetDefault(before)

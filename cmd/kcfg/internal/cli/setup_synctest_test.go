@@ -30,6 +30,9 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
+// reportPartitions is the number of partitions with which setup creates the reports topic.
+const reportPartitions = 12
+
 func TestSetupCreatesTopicsAndCorrectsTheirConfigs(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.runGolden("setup", "setup", "--name", "production")

@@ -15,6 +15,14 @@ import (
 // the text of a client or an operator, it passes that text through Quote, which hides any command in it.
 type Connection []string
 
+// OnlyPrefix returns the Connection that selects the topics with a prefix, for text whose reader chooses the cluster.
+func OnlyPrefix(prefix string) Connection {
+	if prefix == "" {
+		return nil
+	}
+	return Connection{Flag("topics-prefix", prefix)}
+}
+
 // Advice is text that kcfg has written, and that can suggest commands.
 type Advice string
 

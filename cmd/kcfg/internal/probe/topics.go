@@ -71,14 +71,6 @@ func ReportsOutage(ctx context.Context, cl kmsg.Requestor, prefix string) string
 	return ""
 }
 
-// withPrefix makes the commands in a message select the topics with a prefix.
-func withPrefix(message, prefix string) string {
-	if prefix == "" {
-		return message
-	}
-	return output.Connection{output.Flag("topics-prefix", prefix)}.Complete(message)
-}
-
 // OverridesWarning returns a warning if too few replicas are in sync to change an override, or else "".
 func OverridesWarning(ctx context.Context, cl kmsg.Requestor, prefix string) string {
 	// A change writes to partition 0 of the overrides topic. It is a transaction, so it also writes to one partition
@@ -263,7 +255,7 @@ func RetentionWarning(ctx context.Context, cl *kgo.Client, adm *admin.Client, pr
 		_, readErr = adm.Overrides(ctx)
 	}
 	return fmt.Sprintf("topic %s has cleanup.policy=%s, so the brokers delete old overrides; %s (docs/recovery.md#overrides-have-expired)",
-		topic, output.Quote(policy), withPrefix(retentionAdvice(readErr), prefix))
+		topic, output.Quote(policy), output.OnlyPrefix(prefix).Complete(retentionAdvice(readErr)))
 }
 
 // TopicConfigs returns a topic's values in lower case, by key. The result is empty if the request fails.

@@ -58,20 +58,12 @@ func (p *problem) forPrefix(prefix string, isOnly bool) *problem {
 	named.prefix = prefix
 	switch {
 	case prefix != "":
-		named.Text = "Topics prefix " + strconv.Quote(prefix) + ": " + withPrefix(p.Text, prefix)
-		named.Detail = withPrefix(p.Detail, prefix)
+		named.Text = "Topics prefix " + strconv.Quote(prefix) + ": " + output.OnlyPrefix(prefix).Complete(p.Text)
+		named.Detail = output.OnlyPrefix(prefix).Complete(p.Detail)
 	case !isOnly:
 		named.Text = "Topics without a prefix: " + p.Text
 	}
 	return &named
-}
-
-// withPrefix makes the commands in a message select the topics with a prefix.
-func withPrefix(message, prefix string) string {
-	if prefix == "" {
-		return message
-	}
-	return output.Connection{output.Flag("topics-prefix", prefix)}.Complete(message)
 }
 
 func (p *problem) String() string {

@@ -36,6 +36,7 @@ func SaveCPU() {
 
 // Parallel is t.Parallel for a package that calls SaveCPU. Parallel tests start after all others, and get all threads back.
 func Parallel(t *testing.T) {
+	t.Helper()
 	t.Parallel()
 	runtime.GOMAXPROCS(savedThreads) // 0 changes nothing
 }

@@ -182,6 +182,7 @@ func TestEachCauseHasTheSameErrorOnKafkaAndInKcfgtest(t *testing.T) {
 	granted := kafkaStage(t, "cause.") // for the cases that change no ACL
 	without := func(topics ...string) func(*testing.T, *stage) observed {
 		return func(t *testing.T, s *stage) observed {
+			t.Helper()
 			s.deny(topics...)
 			return s.newClientOfAlice(t)
 		}
@@ -195,32 +196,40 @@ func TestEachCauseHasTheSameErrorOnKafkaAndInKcfgtest(t *testing.T) {
 		"no-write": {start: without(reportsTopic), want: needsWrite + "NotSetUpError TOPIC_AUTHORIZATION_FAILED"},
 		"no-read":  {start: without(overridesTopic), want: needsRead + "TOPIC_AUTHORIZATION_FAILED"},
 		"revoked": {want: needsRead + "NotSetUpError TOPIC_AUTHORIZATION_FAILED", start: func(t *testing.T, s *stage) observed {
+			t.Helper()
 			cl := s.newClientOfAlice(t)
 			require.NoError(t, cl.Refresh(t.Context()))
 			s.deny(overridesTopic)
 			return cl
 		}},
 		"not-set-up": {want: "NotSetUpError", start: func(t *testing.T, s *stage) observed {
+			t.Helper()
 			var opts []kgo.Opt
 			opts, s.prefix = s.notSetUp()
 			return s.newClient(t, opts)
 		}},
 		"wrong-scram": {want: refusedLogin, pingFails: true, start: func(t *testing.T, s *stage) observed {
+			t.Helper()
 			return s.newClientWith(t, scram.Auth{User: kafkatest.Alice, Pass: "wrong"}.AsSha256Mechanism())
 		}},
 		"wrong-plain": {want: refusedLogin, pingFails: true, start: func(t *testing.T, s *stage) observed {
+			t.Helper()
 			return s.newClientWith(t, plain.Auth{User: kafkatest.Alice, Pass: "wrong"}.AsMechanism())
 		}},
 		"down": {want: "Retriable", pingFails: true, start: func(t *testing.T, s *stage) observed {
+			t.Helper()
 			return s.newClientOfAlice(t, kgo.SeedBrokers(closedPort(t)))
 		}},
 		"silent": {want: "DeadlineExceeded Retriable", start: func(t *testing.T, s *stage) observed {
+			t.Helper()
 			return s.newClientOfAlice(t, s.wrapConns(func(conn net.Conn) net.Conn { return mutedConn{conn} }))
 		}},
 		"unknown-user": {want: "ErrNoUser", start: func(t *testing.T, s *stage) observed {
+			t.Helper()
 			return s.newClient(t, append(slices.Clone(s.open), s.wrapConns(func(conn net.Conn) net.Conn { return struct{ net.Conn }{conn} })))
 		}},
 		"dead-seed": {want: "nil", start: func(t *testing.T, s *stage) observed {
+			t.Helper()
 			cl := s.newClientOfAlice(t, kgo.SeedBrokers(append([]string{closedPort(t)}, s.seeds...)...))
 			require.NoError(t, cl.Ping(t.Context()))
 			return cl

@@ -61,6 +61,7 @@ func soak(t *testing.T, clients int, enforceLimits bool) {
 
 	start := time.Now()
 	cmd := exec.CommandContext(t.Context(), os.Args[0], serveArg, b.Addrs()[0])
+	cmd.Env = append(os.Environ(), "GOGC=100") // measure with Go's default, and not with that of testenv.SaveCPU
 	in, err := cmd.StdinPipe()
 	require.NoError(t, err)
 	cmd.Stderr = os.Stderr

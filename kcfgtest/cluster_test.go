@@ -10,15 +10,12 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
-	"github.com/kcfg-go/kcfg/internal/testenv"
+	_ "github.com/kcfg-go/kcfg/internal/testenv"
 	"github.com/kcfg-go/kcfg/kcfgtest"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-func TestMain(m *testing.M) {
-	testenv.SaveCPU()
-	goleak.VerifyTestMain(m)
-}
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // This test takes real time, because it checks that the cluster also works in real time.
 func TestClusterReturnsReportsAndOverrideStates(t *testing.T) {

@@ -41,7 +41,8 @@ func TestTranscriptsShowWhatTheCommandsPrint(t *testing.T) {
 					require.True(fx, isKcfg, "a transcript can only run kcfg: %s", line)
 					var terminal bytes.Buffer
 					a := &app{errOut: &terminal, printer: output.Printer{Out: &terminal}, kopts: fx.clientOpts, osUser: "tester@host"}
-					a.run(fx.Context(), splitArgs(args))
+					code := a.run(fx.Context(), splitArgs(args))
+					assert.Equal(fx, shownError.MatchString(shown), code != exitOK, "$ %s\nexits with status %d", line, code)
 					assert.True(fx, showsOutput(shown, terminal.String()), "$ %s\nThe page shows:\n%s\nThe command prints:\n%s", line, shown, &terminal)
 				}
 			})
@@ -53,6 +54,7 @@ func TestTranscriptsShowWhatTheCommandsPrint(t *testing.T) {
 var (
 	transcriptBlock  = regexp.MustCompile("(?ms)^ *```console\n(.*?)^ *```$")
 	transcriptPrompt = regexp.MustCompile(`(?m)^ *\$ `)
+	shownError       = regexp.MustCompile(`(?m)^ *(error|kcfg): `)
 	timeOrAuthor     = regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:.]+Z|\w+@\w+`)
 )
 

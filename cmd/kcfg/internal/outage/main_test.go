@@ -101,6 +101,27 @@ func (c *cluster) createTopic(name string, replicas ...int32) {
 	require.NoError(c.t, c.AwaitTopic(c.t.Context(), name))
 }
 
+// moveLeaders makes broker 1 the leader of each partition of a topic that has a replica on all three brokers.
+func (c *cluster) moveLeaders(topic string) {
+	c.t.Helper()
+	ctx, adm := c.t.Context(), kadm.NewClient(c.kafka)
+	metadata, err := adm.Metadata(ctx, topic)
+	require.NoError(c.t, err)
+	var order kadm.AlterPartitionAssignmentsReq
+	metadata.Topics.EachPartition(func(p kadm.PartitionDetail) { order.Assign(topic, p.Partition, []int32{1, 2, 3}) })
+	assigned, err := adm.AlterPartitionAssignments(ctx, order)
+	require.NoError(c.t, err)
+	require.NoError(c.t, assigned.Error())
+
+	c.await("broker 1 leads each partition", func() bool {
+		_, electErr := adm.ElectLeaders(ctx, kadm.ElectPreferredReplica, metadata.Topics.TopicsSet())
+		now, err := adm.Metadata(ctx, topic)
+		done := electErr == nil && err == nil && now.Topics.Error() == nil
+		now.Topics.EachPartition(func(p kadm.PartitionDetail) { done = done && p.Leader == 1 })
+		return done
+	})
+}
+
 // awaitInSync waits until each partition of the topics has n replicas in sync.
 func (c *cluster) awaitInSync(n int, topics ...string) {
 	c.t.Helper()

@@ -106,6 +106,8 @@ func TestAnOperatorEndsAnOutageThatAnOverrideCauses(t *testing.T) {
 func TestStatusFailsWhileAnOutageStopsTheReports(t *testing.T) {
 	c := startCluster(t)
 	c.createTopic("orders", 1, 2, 3)
+	// A leader that is elected with too few replicas may never commit its last record. It then refuses to list offsets.
+	c.moveLeaders("_kcfg_clients")
 	c.mustRun("alter --topic _kcfg_clients --set min.insync.replicas=2 --yes")
 	p, cl := c.newProducer("orders-api", "orders")
 	stop := p.sendRegularly()

@@ -111,44 +111,54 @@ func (p *Plan) CheckEndedTrials(cluster *Cluster, trials []dynconfig.Override, e
 	reports, getsValue := LastReports(cluster.Clients, ended), p.recipients(cluster)
 	for _, key := range slices.Sorted(maps.Keys(byEnd)) {
 		trials, end := byEnd[key], time.Unix(0, key)
-		then := cluster.justBefore(end, trials, reports)
+		then := cluster.justBefore(end, trials, reports, history)
 		earlier := slices.DeleteFunc(slices.Clone(history), func(e dynconfig.Event) bool { return !e.At.Before(end) })
 		commandToEnd := then.CommandsToEnd(earlier)
 		for i, s := range then.survivalOf(trials, nil, earlier) {
-			if !slices.ContainsFunc(s.suspects, func(r *admin.ClientReport) bool { return getsValue(r, trials[i]) }) {
-				continue
-			}
-			switch l := s.loss(trials[i], commandToEnd); {
-			case l.IsCertain && end.Equal(cluster.Now): // it still runs
+			isHit := func(r *admin.ClientReport) bool { return getsValue(r, trials[i]) }
+			l := s.loss(trials[i], commandToEnd)
+			hitsLost := l.IsCertain && slices.ContainsFunc(s.lostClients, isHit)
+			hitsSuspect := slices.ContainsFunc(slices.Concat(s.lostClients, s.followed()), isHit)
+			switch {
+			case hitsLost && end.Equal(cluster.Now): // it still runs
 				p.Findings.Block(silentClient, l.Advice())
-			case l.IsCertain:
+			case hitsLost:
 				p.Findings.Block(silentClient, l.Text+". That trial ended at "+end.UTC().Format(time.RFC3339)+
 					". Unless the value has stopped those clients, try it again, and confirm it while that trial runs")
-			case l.Text != "" && !AcceptsLostClients(forced):
-				p.MustWait = l.Text + ". Try again in two intervals, when that client has reported or is silent"
+			case l.Text != "" && hitsSuspect && !AcceptsLostClients(forced):
+				p.MustWait = s.doubt(trials[i]) + ". Try again in two intervals, when that client has reported or is silent"
 			}
 		}
 	}
 	return len(p.Findings) > before
 }
 
-// recipients returns a function that reports whether the plan may give a client the value of a trial.
+// recipients returns a function that reports whether the plan may give a client the value of a trial. A client ID's own value
+// hides that of its user.
 func (p *Plan) recipients(cluster *Cluster) func(*admin.ClientReport, dynconfig.Override) bool {
 	isSet, after := p.untriedValues(cluster)
 	changed := fleet.NewOverrideIndex(p.changed)
 	return func(r *admin.ClientReport, trial dynconfig.Override) bool {
+		id, _ := trial.Entity.ClientID() // the client may withhold its ID
+		_, hasOwnValue := after.permanent(trial.Entity.Client(cmp.Or(id, r.ClientID)), trial.Key)
 		return changed.ContainsFunc(&r.Report, func(o *dynconfig.Override) bool {
 			_, hasID := o.Entity.ClientID()
-			_, hasOwnValue := after.permanent(o.Entity.Client(r.ClientID), o.Key)
 			return o.Key == trial.Key && isSet[targetValue{o.Target(), newValue(trial.Setting)}] && (hasID || !hasOwnValue)
 		})
 	}
 }
 
 // justBefore returns the cluster as it was when some trials were about to end, with only their clients.
-func (cluster *Cluster) justBefore(end time.Time, trials []dynconfig.Override, reports []*admin.ClientReport) *Cluster {
+func (cluster *Cluster) justBefore(end time.Time, trials []dynconfig.Override, reports []*admin.ClientReport, history []dynconfig.Event) *Cluster {
 	then := &Cluster{Overrides: cluster.Overrides, Now: end.Add(-time.Nanosecond)}
-	then.All = slices.Concat(cluster.All, trials)
+	then.All = slices.Clone(cluster.All) // of a target's entries, the last one counts
+	for i := 0; i < len(history) && !history[i].At.Before(end); i++ {
+		for _, o := range fleet.NetChanges(&history[i]) {
+			o.Setting = o.Before
+			then.All = append(then.All, o)
+		}
+	}
+	then.All = append(then.All, trials...)
 	tried, isAny := fleet.NewOverrideIndex(trials), func(*dynconfig.Override) bool { return true }
 	for _, r := range reports {
 		if r.Since.Before(end) && tried.ContainsFunc(&r.Report, isAny) {

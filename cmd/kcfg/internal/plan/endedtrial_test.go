@@ -225,3 +225,45 @@ func TestAConfirmationClearsTheEarlierTrialsOfItsValue(t *testing.T) {
 		assert.Equal(t, tt.isStopped, len(objectionsTo(cluster, history, change)) > 0, name)
 	}
 }
+
+func TestATrialIsJudgedWithTheOverridesOfItsTime(t *testing.T) {
+	user := dynconfig.User("alice")
+	orders := user.Client("orders")
+	for survivors, isStopped := range map[int]bool{0: true, 19: false} {
+		for _, lacksValue := range []bool{true, false} {
+			pods := []pod{{rank: 20, started: -9, last: 3, end: "killed", lacksValue: lacksValue}}
+			for i := range survivors {
+				pods = append(pods, pod{rank: 21 + i, started: -9, last: 60})
+			}
+			cluster, history := past(60, []step{{tried: "1", percent: 50, until: 10}, {at: 20, value: "1"}}, pods)
+			exemption := acksChange(orders, "", "all")
+			exemption.At = history[0].At
+			cluster.All, history[0].Overrides = append(cluster.All, exemption), append(history[0].Overrides, exemption)
+			findings := objectionsTo(cluster, history, acksChange(orders, "all", ""))
+			assert.Equal(t, isStopped, len(findings) > 0, "%d survivors, lacks the value: %v", survivors, lacksValue)
+		}
+	}
+}
+
+func TestAClientIDsOwnValueAlsoProtectsALostClientThatWithholdsItsID(t *testing.T) {
+	user := dynconfig.User("alice")
+	for own, isStopped := range map[string]bool{"all": false, "": true} {
+		cluster, history := past(60, []step{{value: own, tried: "1", percent: 50, until: 10}}, []pod{{rank: 20, started: -9, last: 3, end: "killed"}})
+		cluster.All[0].Entity, history[0].Overrides[0].Entity = user.Client("orders"), user.Client("orders")
+		r := &cluster.Clients[0]
+		r.ClientID, r.Withheld.ClientID, r.Overrides[0].Entity = "", "looks like a secret", "client-id"
+		assert.Equal(t, isStopped, len(objectionsTo(cluster, history, acksChange(user, "", "1"))) > 0, own)
+	}
+}
+
+func TestAValueWaitsIfOnlyAClientThatMayBeLostWouldGetIt(t *testing.T) {
+	cluster, history := past(10, []step{{tried: "1", percent: 50}}, []pod{
+		{rank: 20, started: -9, last: 3, end: "killed", host: "z"},
+		{rank: 30, started: -9, last: 9, host: "a"},
+		{rank: 90, started: 9.5, last: 10, host: "a"},
+	})
+	cluster.Clients[1].ClientID, cluster.Clients[2].ClientID = "other", "other"
+	p := Plan{changed: []dynconfig.Override{acksChange(dynconfig.User("alice").Client("other"), "", "1")}}
+	assert.False(t, p.CheckEndedTrials(cluster, p.EndedTrials(cluster, history), nil, history, nil))
+	assert.Contains(t, p.MustWait, "may have lost other on a")
+}

@@ -91,5 +91,5 @@ newest: ## run the library's tests against the newest franz-go
 ci: ## run the checks that every change must pass (about 40 minutes with empty caches)
 	.ci/run
 
-ci-full: ## run all checks, as is done weekly and before a release (an hour or more)
+ci-full: ## run all checks, as is done weekly and before a release (about 90 minutes on two cores)
 	.ci/run --full

@@ -267,3 +267,18 @@ func TestAValueWaitsIfOnlyAClientThatMayBeLostWouldGetIt(t *testing.T) {
 	assert.False(t, p.CheckEndedTrials(cluster, p.EndedTrials(cluster, history), nil, history, nil))
 	assert.Contains(t, p.MustWait, "may have lost other on a")
 }
+
+func TestALostTrialOfARemovalStopsOnlyThatRemoval(t *testing.T) {
+	user := dynconfig.User("alice")
+	orders := user.Client("orders")
+	for removed, isStopped := range map[dynconfig.Entity]bool{orders: true, user: false} {
+		cluster, history := past(60, []step{{value: "all", tried: "1", percent: 50, until: 10}},
+			[]pod{{rank: 20, started: -9, last: 3, end: "killed", lacksValue: true}})
+		tried := &history[0].Overrides[0]
+		cluster.All[0].Entity, tried.Entity, tried.Trial.Value = orders, orders, nil
+		cluster.All = append(cluster.All, acksChange(user, "", "1"))
+		change := acksChange(removed, *cluster.Stored(dynconfig.Target{Entity: removed, Key: dynconfig.Acks}).Standing, "")
+		assert.Equal(t, isStopped, len((&Plan{changed: []dynconfig.Override{change}}).EndedTrials(cluster, history)) > 0, removed)
+		assert.Equal(t, isStopped, len(objectionsTo(cluster, history, change)) > 0, removed)
+	}
+}

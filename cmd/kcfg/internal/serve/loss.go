@@ -99,12 +99,14 @@ func (t *team) detectLoss(reports admin.Reports, stored admin.Overrides, reports
 		missing = missingOverrides(t.expected, t.events, now.Add(t.clockOffset))
 		t.expected = append(slices.Clip(stored.All), missing...)
 	}
+	// The clients of a restarted "kcfg broker" switch to its RPCs instead, and drop their overrides.
+	const keptOnKafka = "On Kafka, running clients keep their overrides until they restart."
 	l := &loss{Prefix: t.prefix, Since: now.UTC(), Command: output.Command(t.prefix, "restore FILE")}
 	switch {
 	case isNotSetUp && !notSetUp.Missing:
-		l.Cause = "was emptied, recreated or copied from another cluster. Running clients keep their overrides until they restart."
+		l.Cause = "was emptied, recreated or copied from another cluster. " + keptOnKafka
 	case isNotSetUp && (t.hadTopic || len(t.expected) > 0):
-		l.Cause = "was deleted, or this user is not authorized to read it. Running clients keep their overrides until they restart."
+		l.Cause = "was deleted, or this user is not authorized to read it. " + keptOnKafka
 	case !t.hadTopic || missing == nil:
 		t.loss = nil
 		return

@@ -273,7 +273,7 @@ func TestABrokerThatHasLostBothTopicsGetsOneBanner(t *testing.T) {
 			start()
 			got := read()
 			assert.Equal(t, 1, strings.Count(got, `class="note`), name)
-			assert.Regexp(t, "(?s)_kcfg_clients is missing.*was deleted.*kcfg restore FILE.*Showing data from", got, name)
+			assert.Regexp(t, "(?s)_kcfg_clients is missing.*was deleted.*On Kafka, running clients keep.*kcfg restore FILE.*Showing data from", got, name)
 			assert.NotContains(t, got, "kcfg setup", name)
 
 			setUp()

@@ -37,8 +37,8 @@ func TestANightlyJobGoesFromCheckThroughCIToItsRetirementWithoutForce(t *testing
 		// The manual's three jobs.
 		ci := func(path, rules string) {
 			fx.Helper()
-			fx.assertPrints(exitOK, "apply "+path+" --prune --max-clients 50 --dry-run"+rules, `job +2000-01-\S+ +acks`)
-			fx.assertPrints(exitOK, "apply "+path+" --prune --yes --max-clients 50 --watch --reason c1"+rules, `(?i)no client has`)
+			fx.assertPrints(exitOK, "apply "+path+" --prune --dry-run"+rules, `job +2000-01-\S+ +acks`)
+			fx.assertPrints(exitOK, "apply "+path+" --prune --yes --watch --reason c1"+rules, `(?i)no client has`)
 			fx.assertPrints(exitOK, "apply "+path+" --prune --dry-run --output json"+rules, `"changes": \[\]`)
 		}
 		fx.runNightlyJob(false)

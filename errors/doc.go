@@ -7,7 +7,8 @@
 //
 //   - The user lacks an ACL. The error is an [*AuthorizationError] that names the ACL, and matches
 //     kerr.TopicAuthorizationFailed. It can also be a NotSetUpError, because brokers deny a missing topic too.
-//   - Brokers refuse the credentials. The error is an AuthorizationError with an empty Operation.
+//   - Brokers refuse the credentials, such as a wrong password or an expired certificate. The error is an
+//     AuthorizationError with an empty Operation.
 //   - A topic is missing or damaged. The error is a [*NotSetUpError].
 //   - The client's user is unknown. The error is [ErrNoUser].
 //   - Kafka is down, or a broker does not answer. [Retriable] is true, unless the error includes the end of the caller's

@@ -49,16 +49,21 @@ func (s *syncer) loadMetadata(ctx context.Context, session *control.Session) err
 	}
 	s.workers.Go(ask)
 	slow, check := time.Tick(nextSeedDelay), time.Tick(metadataCheckInterval)
+	// In TLS 1.2, a refused certificate fails the dial, so other seeds are tried. It explains more than a dead one among them.
+	var refusal error
 	for down := make(map[int32]bool); ; {
 		select {
 		case r := <-results:
+			if control.IsCertificateRefused(r.err) {
+				refusal = r.err
+			}
 			switch {
 			case r.err == nil:
 				session.AskFirst(r.seed) // a dead seed may be among the brokers too
 				return nil
 			case down[r.seed.NodeID]: // both the hook and the request report the failure
 			case !r.isDown || len(down) == len(s.cl.SeedBrokers())-1:
-				return r.err
+				return control.MoreTelling(refusal, r.err)
 			default:
 				if down[r.seed.NodeID] = true; len(down) == 1 { // unlike a request, Ping tries every seed without a backoff
 					s.workers.Go(func() { send(seedResult{err: s.cl.Ping(ctx)}) })
@@ -73,7 +78,7 @@ func (s *syncer) loadMetadata(ctx context.Context, session *control.Session) err
 				return nil
 			}
 		case <-ctx.Done():
-			return context.Cause(ctx)
+			return control.MoreTelling(refusal, context.Cause(ctx))
 		}
 	}
 }

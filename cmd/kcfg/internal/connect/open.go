@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl"
 
+	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
@@ -91,6 +92,8 @@ func errorHint(err error, mechanism string) string {
 		return " (" + credentialsAdvice(mechanism) + ")"
 	case errors.Is(err, kerr.UnsupportedSaslMechanism), errors.Is(err, kerr.IllegalSaslState):
 		return " (try another --sasl-mechanism or port)"
+	case control.IsCertificateRefused(err):
+		return " (check that the client certificate is set, has not expired and is from a CA that the broker trusts)"
 	case noTLS:
 		return " (this listener does not use TLS; check the port or disable TLS)"
 	case untrusted:

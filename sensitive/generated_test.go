@@ -159,6 +159,40 @@ func TestFewPasswordsBeforeADomainAreMistakenForAMailAddress(t *testing.T) {
 	assert.LessOrEqual(t, sent, logins*2/100)
 }
 
+func TestFewBase64PasswordsAreMistakenForAPortAndAPath(t *testing.T) {
+	const logins = 2000
+	random := rand.NewChaCha8([32]byte{1})
+	secret := make([]byte, 17)
+	for _, format := range []string{"ledger:%s@org/db", "https://ledger:%s@search.internal:9200"} {
+		sent := 0
+		for i := range logins {
+			_, _ = random.Read(secret)
+			password := strconv.Itoa(i%100) + "/" + base64.StdEncoding.EncodeToString(secret[:15+i%3])
+			login := text("store", fmt.Sprintf(format, password))
+			if isSent(login.Key, login.Value) {
+				sent++
+				continue
+			}
+			assert.False(t, isSentBeside(t, text("note", "a"+password+"z"), login), login.Value)
+		}
+		t.Logf("%d of %d logins are sent", sent, logins)
+		assert.LessOrEqual(t, sent, logins/200, format)
+	}
+}
+
+func TestAPortWithAGeneratedPathOfWordsIsSent(t *testing.T) {
+	words := strings.Fields(`a me users inbox v2 v1beta1 k8s 2024 4be1c07a93d25f68 API SCIM X509 Users AnnLee JDoe ann+ops johnSmith2
+		usersByEmail getUserByID userId OAuth2 S3Bucket XMLHttp eTag OrdersV2`)
+	random := rand.New(rand.NewPCG(1, 2))
+	for range 2000 {
+		value := "http://directory:8080"
+		for range 1 + random.IntN(5) {
+			value += "/" + words[random.IntN(len(words))]
+		}
+		assert.True(t, isSent("owner.url", value+"@example.org"), value)
+	}
+}
+
 func BenchmarkCheckStringOfTheLongestValue(b *testing.B) {
 	for _, part := range []string{
 		"orders,", "--verbose,true,", "a=b ", "a=;", "token:9092,", "a/b@c ", `a\n`,

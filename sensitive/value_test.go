@@ -61,6 +61,7 @@ func TestTheDocumentedLimitsAreSent(t *testing.T) {
 		"Token bucket", "depot/x@orcl", "depot/x@db.example.org/orders", "-pSECRET", `{"sink":"Basic YTpi"}`,
 		"{ depot hunter2 {}}", `"[\"--password\",\"x\"]"`, "depot:maple river@db.example.org",
 		"depot:12;Lk9!x@db.example.org", "Bearer ;Lk9!x", "depot/x@db:2484:orders", "{Conn:depot:Lk9/x@db.example.org}",
+		"depot:12/maple@db.example.org",
 	} {
 		require.Equal(t, sensitive.NotSensitive, sensitive.CheckString("orders.login", value), value)
 	}

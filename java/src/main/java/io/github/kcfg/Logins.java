@@ -1,5 +1,8 @@
 package io.github.kcfg;
 
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -18,6 +21,12 @@ final class Logins {
     private static final Pattern DATABASE_URL = Pattern.compile(
         "(?i)(?:sql|postgres|mariadb|sqlserver|oracle|clickhouse|rediss?|amqps?|mongodb)"
         + "(?:\\+\\w+)?://[\\w.-]*:[^\\s=@]+@");
+
+    private static final Pattern BASE64_AFTER_PORT = Pattern.compile(":([0-9]+/[A-Za-z0-9+/]{8,})(={0,2})@");
+    private static final String CAPITALIZED_WORD = "[A-Z]+[a-z]{3,}[0-9]*|[A-Z][a-z]{2}|[A-Z][aeiouy]|[AEIOU][a-z]|Mc";
+    /** The repeated group is possessive, because Java would otherwise recurse once for each word. */
+    private static final Pattern PATH_ELEMENT = Pattern.compile(
+        "[a-z0-9]*|[A-Z0-9]*|(?:[a-z]*|[A-Z])[0-9]?(?:" + CAPITALIZED_WORD + ")*+(?:ID|V?[0-9]*)");
 
     private static final Pattern ORACLE_URL = Pattern.compile("(?is)jdbc:oracle:\\w+:[^/@]+/.+@");
     private static final Pattern ORACLE_URL_WITHOUT_LOGIN = Pattern.compile("(?i)jdbc:oracle:\\w+:/?@");
@@ -62,7 +71,20 @@ final class Logins {
     static boolean hasLogin(String text, boolean isName) {
         if (!text.contains("@"))
             return false;
-        return hasUrlWithUser(text) || hasOracleLogin(text) || hasUserAndPassword(text, isName) || hasDsn(text, isName);
+        return hasUrlWithUser(text) || hasOracleLogin(text) || hasUserAndPassword(text, isName) || hasDsn(text, isName)
+            || !passwordsLikePaths(text).isEmpty();
+    }
+
+    /** Returns the base64 passwords of logins such as depot:2/RMaEfTX6Idq@db, which start like a port and a path. */
+    static List<String> passwordsLikePaths(String text) {
+        List<String> passwords = new ArrayList<>();
+        for (Matcher match = BASE64_AFTER_PORT.matcher(text); match.find();) {
+            String encoded = match.group(1);
+            String padding = match.group(2);
+            if (!Arrays.stream(encoded.split("[/+]")).allMatch(element -> PATH_ELEMENT.matcher(element).matches()))
+                passwords.add(encoded + padding);
+        }
+        return passwords;
     }
 
     static boolean hasUrlWithUser(String text) {

@@ -108,6 +108,7 @@ final class Passwords {
             addMatches(text, DSN_PASSWORDS);
         if (Logins.hasOracleLogin(text))
             addMatches(text, ORACLE_PASSWORD);
+        Logins.passwordsLikePaths(text).forEach(this::add);
     }
 
     private void addMatches(String text, Pattern... patterns) {

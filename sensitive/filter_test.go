@@ -112,6 +112,37 @@ func isSent(key, value string) bool {
 	return len(clean) == 1
 }
 
+func TestFilterWithholdsHeadersWebhookURLsAndKeyEncryptionKeys(t *testing.T) {
+	const hex = "4be1c07a93d25f68e0b7a1c4d9f3265b"
+	for _, tt := range []struct {
+		key, value string
+		isSent     bool
+	}{
+		{"OTEL_EXPORTER_OTLP_HEADERS", "x-team=" + hex, false},
+		{"http.extraHeaders", "X-Team: " + hex, false},
+		{"forward.headers", "trace-id,tenant", true},
+		{"forward.labels", "x-team=" + hex, true},
+		{"alerts.webhook", "https://events.example.org/" + hex, false},
+		{"SLACK_WEBHOOK_URL", "https://events.example.org/" + hex, false},
+		{"webhook.topic", "alerts", true},
+		{"webhook.host", "events.example.org:443", true},
+		{"alerts.url", "https://events.example.org/" + hex, true},
+		{"encryption.kek", hex, false},
+		{"TENANT_KEK_2", hex, false},
+		{"tenantKekHex", hex, false},
+		{"kekule.ring", hex, true},
+		{"client.id", "webhook:pod-7", true},
+		{"group.id", "kek:headers", true},
+	} {
+		for _, typ := range []sensitive.Type{sensitive.String, sensitive.List} {
+			clean, _ := sensitive.Filter(sensitive.Entry{Key: tt.key, Value: tt.value, Type: typ})
+			require.Equal(t, tt.isSent, len(clean) == 1, "%s as %s", tt.key, typ)
+		}
+	}
+	clean, _ := sensitive.Filter(sensitive.Entry{Key: "kek.rotation.days", Value: "30", Type: sensitive.Int})
+	require.Len(t, clean, 1, "a number is no key")
+}
+
 func TestFilterSendsAPluralKeyOnlyWithAQuantity(t *testing.T) {
 	for value, want := range map[string]bool{"5": true, "": true, "hunter2": false} {
 		require.Equal(t, want, isSent("max.tokens", value), value)

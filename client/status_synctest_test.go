@@ -269,3 +269,13 @@ func TestCallsAfterCloseMatchTheErrorsOfKcfgAndKgo(t *testing.T) {
 		}
 	})
 }
+
+func TestTheJSONOfAStatusOmitsTheLengthOfAWithheldValue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cl := testcluster.New(t).Setup(admin.Setup{}).Client(nil, client.ExtraConfig("db.password", "hunter2", sensitive.String))
+		require.NoError(t, cl.Refresh(t.Context()))
+		encoded, err := json.Marshal(cl.Status())
+		require.NoError(t, err)
+		assert.Regexp(t, `\{"key":"db.password","type":\d,"reason":"[^"]+"\}`, string(encoded))
+	})
+}

@@ -250,3 +250,15 @@ func TestFilesMayUseDERByteOrderMarksAndCRLF(t *testing.T) {
 	require.ErrorContains(t, connectWithKey(""), "is empty")
 	require.ErrorContains(t, connectWithKey(strings.Replace(leaf.keyPEM, "\n", "\nProc-Type: 4,ENCRYPTED\n\n", 1)), "is encrypted")
 }
+
+func TestOnlyARefusedClientCertificateIsNotAuthorized(t *testing.T) {
+	ca := issueCert(t, nil)
+	addr := startTLSBroker(t, ca, net.IPv4(127, 0, 0, 1))
+	err := tryConnect(t, "--bootstrap-server", addr, "--tls-ca", writeFile(t, ca.certPEM))
+	require.ErrorContains(t, err, "check that the client certificate is set")
+	require.True(t, IsNotAuthorized(err))
+
+	err = tryConnect(t, "--bootstrap-server", addr, "--tls-ca", writeFile(t, issueCert(t, nil).certPEM))
+	require.ErrorContains(t, err, "check the broker's certificate")
+	require.False(t, IsNotAuthorized(err))
+}

@@ -35,7 +35,7 @@ func Example_sync() {
 		case errors.Is(err, cfgerrors.ErrNoUser):
 			return "pass client.Principal"
 		case cfgerrors.Retriable(err):
-			return "kcfg retries by itself"
+			return "kcfg retries by itself; if the client has never connected, check its SASL and TLS options"
 		}
 		return fmt.Sprint(err)
 	}

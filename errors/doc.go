@@ -2,8 +2,9 @@
 // [ErrClosed] and [Retriable], to tell why a client cannot sync. Most other errors come from package admin, and the other
 // functions are for kcfg itself.
 //
-// A cause has the same error in a client's Status, from Refresh and WaitForOverrides, and in its Failed hook. Test for the
-// causes in this order:
+// A cause normally has the same error in a client's Status, from Refresh and WaitForOverrides, and in its Failed hook. If only
+// the overrides topic is missing, just Status.PollErr and WaitForOverrides say so, because a reports-only cluster looks the same.
+// Test for the causes in this order:
 //
 //   - The user lacks an ACL. The error is an [*AuthorizationError] that names the ACL, and matches
 //     kerr.TopicAuthorizationFailed. It can also be a NotSetUpError, because brokers deny a missing topic too.
@@ -12,7 +13,8 @@
 //   - A topic is missing or damaged. The error is a [*NotSetUpError].
 //   - The client's user is unknown. The error is [ErrNoUser].
 //   - Kafka is down, or a broker does not answer. [Retriable] is true, unless the error includes the end of the caller's
-//     context. The error for a broker that does not answer also matches context.DeadlineExceeded.
+//     context. The error for a broker that does not answer also matches context.DeadlineExceeded. A forgotten SASL option,
+//     or TLS on a plain port, looks the same, so check those settings if the client has never connected.
 //
 // Import the package as cfgerrors to avoid a clash with the standard library:
 //

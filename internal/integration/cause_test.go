@@ -81,12 +81,12 @@ type observed struct {
 	failed chan error
 }
 
-func (s *stage) newClient(t *testing.T, opts []kgo.Opt) observed {
+func (s *stage) newClient(t *testing.T, opts []kgo.Opt, more ...client.Option) observed {
 	t.Helper()
 	failed := make(chan error, 100)
 	quiet := kgo.BasicLogger(t.Output(), kgo.LogLevelNone, nil)
-	cl, err := client.New(opts, client.TopicsPrefix(s.prefix), client.WithLogger(quiet),
-		client.WithHooks(client.Hooks{Failed: func(_ context.Context, err error) { failed <- err }}))
+	cl, err := client.New(opts, append(more, client.TopicsPrefix(s.prefix), client.WithLogger(quiet),
+		client.WithHooks(client.Hooks{Failed: func(_ context.Context, err error) { failed <- err }}))...)
 	require.NoError(t, err)
 	t.Cleanup(cl.Close)
 	return observed{cl, failed}

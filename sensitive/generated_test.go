@@ -182,7 +182,7 @@ func TestFewBase64PasswordsAreMistakenForAPortAndAPath(t *testing.T) {
 
 func TestAPortWithAGeneratedPathOfWordsIsSent(t *testing.T) {
 	words := strings.Fields(`a me users inbox v2 v1beta1 k8s 2024 4be1c07a93d25f68 API SCIM X509 Users AnnLee JDoe ann+ops johnSmith2
-		usersByEmail getUserByID userId OAuth2 S3Bucket XMLHttp eTag OrdersV2`)
+		usersByEmail getUserByID userId OAuth2 S3Bucket XMLHttp eTag OrdersV2 GraphQL OpenAPI macOS gRPC IoT AnnB`)
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 2000 {
 		value := "http://directory:8080"

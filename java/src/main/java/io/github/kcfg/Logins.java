@@ -26,7 +26,7 @@ final class Logins {
     private static final String CAPITALIZED_WORD = "[A-Z]+[a-z]{3,}[0-9]*|[A-Z][a-z]{2}|[A-Z][aeiouy]|[AEIOU][a-z]|Mc";
     /** The repeated group is possessive, because Java would otherwise recurse once for each word. */
     private static final Pattern PATH_ELEMENT = Pattern.compile(
-        "[a-z0-9]*|[A-Z0-9]*|(?:[a-z]*|[A-Z])[0-9]?(?:" + CAPITALIZED_WORD + ")*+(?:ID|V?[0-9]*)");
+        "[a-z0-9]*|[A-Z0-9]*|[A-Z]?[a-z]+[A-Z]{1,4}|(?:[a-z]*|[A-Z])[0-9]?(?:" + CAPITALIZED_WORD + ")*+(?:ID|V?[0-9]*)");
 
     private static final Pattern ORACLE_URL = Pattern.compile("(?is)jdbc:oracle:\\w+:[^/@]+/.+@");
     private static final Pattern ORACLE_URL_WITHOUT_LOGIN = Pattern.compile("(?i)jdbc:oracle:\\w+:/?@");

@@ -14,6 +14,9 @@ import (
 // explainOutage adds the next step to an error that missing replicas can cause. The metadata does not always
 // show them: it lags behind a broker's failure, and stops changing when the controllers lose their quorum.
 func (t *topic) explainOutage(err error) error {
+	if IsCertificateRefused(err) { // the broker is up
+		return err
+	}
 	const nextStep = `see "Replicas are missing" in docs/recovery.md`
 	if t.shortage == "" {
 		return fmt.Errorf("%w; usually, brokers are unreachable or replicas are missing; %s", err, nextStep)

@@ -176,6 +176,20 @@ func TestTheTrialOfTheWayBackCanBeConfirmedOnceTheKilledClientsAreNoLongerListed
 	})
 }
 
+func TestTheWatchOfTheWayBacksTrialDoesNotBlameItForEarlierCrashes(t *testing.T) {
+	for _, crashesAgain := range []bool{false, true} {
+		duringIncident(t, func(c *consumers, fix, _ string, isWayBack bool) {
+			result := c.start(fix + " --for 1h --watch")
+			if crashesAgain {
+				c.crash()
+			}
+			c.live(6 * time.Minute)
+			r := <-result
+			assert.Equal(c, isWayBack && !crashesAgain, r.code == exitOK, r.err)
+		})
+	}
+}
+
 func TestAValueThatWasForcedCanBePutBack(t *testing.T) {
 	for _, other := range []string{deleteMinBytes, setMinBytes + "200"} {
 		withConsumers(t, fourDeciles, func(c *consumers) {

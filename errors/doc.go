@@ -11,7 +11,7 @@
 //   - Brokers refuse the credentials, such as a wrong password or an expired certificate. The error is an
 //     AuthorizationError with an empty Operation.
 //   - A topic is missing or damaged. The error is a [*NotSetUpError].
-//   - The client's user is unknown. The error is [ErrNoUser].
+//   - kcfg cannot detect the client's user. The error is [ErrNoUser].
 //   - Kafka is down, or a broker does not answer. [Retriable] is true, unless the error includes the end of the caller's
 //     context. The error for a broker that does not answer also matches context.DeadlineExceeded. A forgotten SASL option,
 //     or TLS on a plain port, looks the same, so check those settings if the client has never connected.

@@ -275,7 +275,7 @@ func TestACanaryOfAllUsersClearsOnlyTheLossesOfTheUsersThatItReaches(t *testing.
 
 func TestTheValueOfALostCanaryReachesAllClientsOnlyThroughAnotherCanary(t *testing.T) {
 	const forAll = setMinBytes + "100 --for 1h"
-	for size, isRefused := range map[string]bool{" --percent 25": true, "": false} {
+	for isRefused, size := range map[bool]string{true: " --percent 25", false: ""} {
 		withConsumers(t, fourDeciles, func(c *consumers) {
 			c.loseTrial(setMinBytes + "100" + size)
 			c.assertLoss(isRefused, forAll+" --dry-run")
